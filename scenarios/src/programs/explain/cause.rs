@@ -4,6 +4,7 @@
 use shaketable_sim::protocol::internal::Symptom;
 
 use crate::programs::machine::diagnosis::message;
+use crate::programs::machine::log::excerpt;
 use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 const MAX_LENGTH: usize = 160;
@@ -12,9 +13,9 @@ const MAX_LENGTH: usize = 160;
 pub(in crate::programs) fn of(symptom: &Symptom, model: ExecutionModel) -> Option<String> {
     match symptom {
         Symptom::Exit { log } if model.has(Feature::RunnerMessages) => {
-            message::masked_last_words(&lines(log)).map(|line| template(&line)).filter(|cause| !cause.is_empty())
+            message::masked_last_words(log, model).map(|line| template(&line)).filter(|cause| !cause.is_empty())
         }
-        Symptom::Exit { log } => message::of_exit(&lines(log)).map(template),
+        Symptom::Exit { log } => message::of_exit(&excerpt(log)).map(template),
         Symptom::Unready { summary } => Some(template(summary)),
         Symptom::Command { summary, output } => {
             let message = message::of_test(&lines(output), model).map(|message| template(&message));
@@ -69,6 +70,15 @@ mod tests {
         };
         assert_eq!(cause("serving\nserver: the snapshot is damaged\n"), "server: the snapshot is damaged");
         assert_eq!(cause("thread 'main' panicked at a.rs:1:2:\nthe log has a gap\nnote: run"), "the log has a gap");
+    }
+
+    #[test]
+    fn a_long_exception_is_the_cause_except_in_older_cases() {
+        use shaketable_sim::param::{Args, Value};
+        let log = format!("Error: no settings\n{}\nNode.js v20", "    at load (a.js)\n".repeat(20));
+        let symptom = Symptom::Exit { log: log.lines().map(str::to_owned).collect() };
+        let model = |version| ExecutionModel::of(&Args::new(vec![("execution-model", Value::Count(version))]));
+        assert_eq!([5, 6].map(|version| of(&symptom, model(version)).unwrap()), ["Node.js *", "Error: no settings"]);
     }
 
     #[test]

@@ -11,8 +11,22 @@ use crate::programs::spec::text::{printable, without_colours};
 /// Number of lines that a report shows of a program that has exited.
 const TAIL: usize = 12;
 
+/// Number of lines that are searched for the reason of an exit.
+const SEARCHED_TAIL: usize = 400;
+
 /// How the crash reports of Go, Java and .NET begin.
 const HEADLINES: [&str; 5] = ["panic: ", "fatal error: ", "SIGSEGV: ", "Exception in thread ", "Unhandled exception"];
+
+fn is_headline(line: &str) -> bool {
+    HEADLINES.iter().any(|start| line.starts_with(start))
+}
+
+/// Returns the last lines of a log, after the headline of a crash that precedes them.
+pub(in crate::programs) fn excerpt(log: &[String]) -> Vec<&str> {
+    let (earlier, tail) = log.split_at(log.len().saturating_sub(TAIL));
+    let headline = earlier.iter().rfind(|line| is_headline(line)).into_iter().flat_map(|line| [line.as_str(), "…"]);
+    headline.chain(tail.iter().map(String::as_str)).collect()
+}
 
 pub(in crate::programs) struct Log {
     tail: VecDeque<String>,
@@ -52,9 +66,8 @@ impl Log {
         patterns: &[(&'static str, Regex)],
         next_epoch: &dyn Fn() -> u64,
     ) -> Vec<&'static str> {
-        if self.tail.len() == TAIL {
-            let is_headline = |line: &String| HEADLINES.iter().any(|start| line.starts_with(start));
-            self.headline = self.tail.pop_front().filter(is_headline).or(self.headline.take());
+        if self.tail.len() == SEARCHED_TAIL {
+            self.headline = self.tail.pop_front().filter(|line| is_headline(line)).or(self.headline.take());
         }
         self.tail.push_back(printable(line));
         let line = &without_colours(line);
@@ -76,21 +89,22 @@ impl Log {
         matched
     }
 
-    /// Returns the last lines, after the headline of a crash that precedes them.
-    pub(in crate::programs::machine) fn excerpt(&self) -> Vec<String> {
-        let headline = self.headline.iter().flat_map(|line| [line.clone(), "…".to_owned()]);
-        headline.chain(self.tail.iter().cloned()).collect()
+    /// Returns all lines that it has kept.
+    pub(in crate::programs::machine) fn lines(&self) -> Vec<String> {
+        self.headline.iter().chain(&self.tail).cloned().collect()
     }
 
     /// Returns a description followed by the last lines.
     pub(in crate::programs) fn after(&self, description: &str) -> String {
         let heading = if self.tail.is_empty() { "its log is empty" } else { "the end of its log:" };
-        self.excerpt().iter().fold(format!("{description}\n{heading}"), |text, line| format!("{text}\n  {line}"))
+        excerpt(&self.lines())
+            .iter()
+            .fold(format!("{description}\n{heading}"), |text, line| format!("{text}\n  {line}"))
     }
 
     /// Returns the symptom of an exit at this point.
     pub(super) fn symptom(&self) -> Symptom {
-        Symptom::Exit { log: self.excerpt() }
+        Symptom::Exit { log: self.lines() }
     }
 }
 

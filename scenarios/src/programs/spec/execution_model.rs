@@ -74,6 +74,8 @@ pub(in crate::programs) enum Feature {
     LocalTests,
     /// Causes come from the whole output, in the forms of more runners, or else from its last line.
     RunnerMessages,
+    /// The cause of an exit can precede a long stack trace or crash report.
+    LongCrashReports,
     /// A failure that needs the loss of a start-up's writes has a cause of its own.
     StartupControl,
     /// Preemptions know the functions of Rust by their demangled names.
@@ -93,6 +95,7 @@ impl Feature {
     fn since(self) -> u64 {
         use Feature::*;
         match self {
+            LongCrashReports => 6,
             SyncedStartup | AdaptiveStartTimeout | StartDateOfImages => 3,
             LongRecovery | VerifiedRecovery | LifeCycleChecks | PeerTracking | ServiceReadiness => 3,
             HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use regex_lite::Regex;
 
 use super::forms;
+use crate::programs::machine::log::excerpt;
 use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 fn pattern(text: &str) -> Regex {
@@ -29,6 +30,19 @@ static TRAILER: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(?:$|\s|\W+$|[-+?#=\[…]|FAIL|PASS|ok\b|exit status |Ran \d+ test|\d+ (?:failed|passed|error)|Node\.js v",
         r"|note: |failures:|test result: |error: test failed|Tests? (?:run|Suites)|Tests:|npm |make(?:\[\d+\])?: )",
+    ))
+});
+
+/// The lines that follow an uncaught exception: its stack, its properties and their headings.
+static STACK: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"^(?:$|\s|\W+$|- |[\w ]+:$|Node\.js v|note: |npm |exit status )"));
+
+/// The totals of a runner, and its commands that repeat a test.
+static EPILOGUE: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(concat!(
+        r"^\s*(?:1\.\.\d+$|\d+ (?:runs|tests?|examples?), \d|\d+ (?:tests? )?(?:passing|failing|passed|failed)\b",
+        r"|Tests?: +\d|# (?:tests|pass|fail) +\d|(?:FAILURES|ERRORS)!$|Finished in \d|Time: +\d|Failed examples:",
+        r"|Randomized with seed|rspec '?\./|(?:bin/)?rails test |error: .* to rerun|You have skipped tests)",
     ))
 });
 
@@ -61,41 +75,50 @@ pub(in crate::programs) fn of_test(output: &[&str], model: ExecutionModel) -> Op
 
 /// Returns the message as the test printed it.
 pub(in crate::programs) fn verbatim(output: &[&str], model: ExecutionModel) -> Option<String> {
-    // The plan of TAP follows the result of the failed test.
-    let is_plan = |line: &str| line.strip_prefix("1..").is_some_and(|count| count.parse::<u64>().is_ok());
-    let output: Vec<&str> = output.iter().copied().filter(|line| !is_plan(line)).collect();
-    find(&output, model).map(|(_, message)| message.trim().to_owned())
+    find(&without_epilogue(output), model).map(|(_, message)| message.trim().to_owned())
+}
+
+fn without_epilogue<'a>(output: &[&'a str]) -> Vec<&'a str> {
+    output.iter().copied().filter(|line| !EPILOGUE.is_match(line)).collect()
 }
 
 /// Returns the message in a runner's report on a single test. Some runners indent all of it.
 pub(in crate::programs) fn of_report(report: &[&str]) -> Option<String> {
     let known = forms::find(report).or_else(|| marked(report)).or_else(|| forms::exception(report));
+    let report = &without_epilogue(report);
     let first = || report.iter().find(|line| line.contains(char::is_alphanumeric)).map(|line| (*line).to_owned());
     known.or_else(|| last_statement(report)).map(|(_, message)| message).or_else(first).map(|it| it.trim().to_owned())
 }
 
+fn has_any(line: &str, words: &[&str]) -> bool {
+    let lower = line.to_ascii_lowercase();
+    words.iter().any(|word| lower.contains(word))
+}
+
 /// Returns the line of a program's log that most likely states the reason for its exit.
 pub(in crate::programs) fn of_exit<'a>(lines: &[&'a str]) -> Option<&'a str> {
-    let has_any = |line: &str, words: &[&str]| words.iter().any(|word| line.to_ascii_lowercase().contains(word));
     let crash = lines.iter().find(|line| has_any(line, &CRASH_WORDS));
     crash.or_else(|| lines.iter().rfind(|line| has_any(line, &ERROR_WORDS))).copied()
 }
 
 /// Returns a program's own words on its exit: those of a panic, an error, or else its last line.
 pub(in crate::programs) fn last_words(log: &[String]) -> Option<String> {
-    let log: Vec<&str> = log.iter().map(String::as_str).collect();
-    Some(select_words(&log, str::to_owned)?.trim().to_owned())
+    Some(select_words(log, true, str::to_owned)?.trim().to_owned())
 }
 
 /// The same, with `*` for the values in the message of a panic.
-pub(in crate::programs) fn masked_last_words(log: &[&str]) -> Option<String> {
-    select_words(log, |panic| LITERAL.replace_all(panic, "*").into_owned())
+pub(in crate::programs) fn masked_last_words(log: &[String], model: ExecutionModel) -> Option<String> {
+    select_words(log, model.has(Feature::LongCrashReports), |panic| LITERAL.replace_all(panic, "*").into_owned())
 }
 
-fn select_words(log: &[&str], of_panic: fn(&str) -> String) -> Option<String> {
-    let last = || log.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
-    let panic = forms::find(log).map(|(_, message)| of_panic(&message));
-    panic.or_else(|| of_exit(log).or_else(last).map(str::to_owned))
+fn select_words(log: &[String], reads_all: bool, of_panic: fn(&str) -> String) -> Option<String> {
+    let (all, end) = (Vec::from_iter(log.iter().map(String::as_str).filter(|_| reads_all)), excerpt(log));
+    // A program that has reported anything else since has survived that exception.
+    let is_final = |(index, _): &(usize, String)| all[index + 1..].iter().all(|line| STACK.is_match(line));
+    let panic = forms::find(&end).or_else(|| forms::find(&all).filter(is_final)).map(|(_, it)| of_panic(&it));
+    let exception = || forms::exception(&all).filter(is_final).map(|(_, message)| message);
+    let last = || end.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
+    panic.or_else(exception).or_else(|| of_exit(&end).or_else(last).map(str::to_owned))
 }
 
 /// Returns the lines in which a failure's report states errors, without stack frames and source
@@ -217,6 +240,27 @@ mod tests {
             ("", ""),
         ] {
             assert_eq!(message(output), expected, "{output}");
+        }
+    }
+
+    #[test]
+    fn an_exit_is_explained_by_the_exception_that_ends_the_log() {
+        let words = |log: &str| last_words(&Vec::from_iter(log.lines().map(str::to_owned))).unwrap();
+        let frames = "    at onerror (a.js:1)\n".repeat(20);
+        let node = format!("Error: Cannot find module\nRequire stack:\n- a.js\n{frames}}}\n\nNode.js v20.1.0");
+        assert_eq!(words(&node), "Error: Cannot find module");
+        assert_eq!(words(&format!("Error: retrying\n{frames}FATAL: no lock")), "FATAL: no lock");
+        let chained = "During handling of the above exception:\n\nTraceback (most recent):\n  File a\nOSError: full";
+        assert_eq!(words(chained), "OSError: full");
+        let rust = format!("thread 'main' panicked at a.rs:1:\nthe log has a gap\nstack backtrace:\n{frames}");
+        assert_eq!(words(&rust), "the log has a gap");
+    }
+
+    #[test]
+    fn totals_and_commands_are_not_the_message_of_a_report() {
+        for end in ["bin/rails test a_test.rb:4", "rspec ./a_spec.rb:3 # pays", "3 examples, 1 failure", "FAILURES!"] {
+            assert_eq!(of_report(&["paid twice", "", end]).as_deref(), Some("paid twice"));
+            assert_eq!(of_report(&[end]), None);
         }
     }
 

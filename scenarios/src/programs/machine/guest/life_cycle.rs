@@ -292,7 +292,7 @@ impl Guest {
         };
         let backoff = self.service().restart_delay.unwrap_or(previous.times(2).min(longest)).max(MIN_BACKOFF);
         if let Some(story) = failure.clone().filter(|_| has_failed) {
-            let failure = Failure { at: self.now, uptime, delay: backoff, story, log: self.log.excerpt() };
+            let failure = Failure { at: self.now, uptime, delay: backoff, story, log: self.log.lines() };
             self.host.overtime.borrow_mut().add_failure(failure);
         }
         self.clean_up(&format!("{status}, and restarts in {backoff}"), io)?;
