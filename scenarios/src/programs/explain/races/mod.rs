@@ -37,14 +37,15 @@ pub(super) fn writers(run: &mut Examination<'_>, observed: &Observed) -> Vec<Wri
             "no HTTP request of the suite writes to PostgreSQL before its response",
             "select tests that change data",
         )),
-        (true, false) => {
+        // The check applies only to a web application on PostgreSQL, and TLS may hide either side.
+        (true, false) if speaks(false, "TLS") => {
             Some(("no service was seen to use PostgreSQL", "it must be another service, reached by TCP without TLS"))
         }
-        (false, is_used) if is_used || speaks(true, "PostgreSQL") => Some((
+        (false, true) if speaks(true, "TLS") || speaks(true, "HTTP/2") => Some((
             "the suite calls no service with HTTP/1 and without TLS",
             "for a web application, a script of `curl` calls is enough",
         )),
-        (false, _) => None,
+        _ => None,
     };
     if let Some((reason, remedy)) = obstacle {
         run.remark(RemarkClass::Gap, UNTESTED, &format!("concurrent requests, because {reason}"), remedy);
