@@ -39,9 +39,15 @@ pub fn describe_event(line: &Value, length: Length) -> Vec<String> {
     let (logs, effects): (Vec<&Value>, _) =
         effects.iter().partition(|effect| effect.as_str().is_some_and(is_log_record));
     for group in [logs, effects] {
-        words.extend(group.iter().take(length.effects).map(|asked| effect_sentence_at(asked, length)));
-        if let Some(more) = group.len().checked_sub(length.effects + 1) {
-            words.push(format!("… and {} more", more + 1));
+        let mut count = 0_usize;
+        for effect in group {
+            // A test runner prints its whole report in one event, and its failures come last.
+            let is_command_output = effect.as_str().is_some_and(|text| text.starts_with("log: ["));
+            count += usize::from(!is_command_output);
+            words.extend((is_command_output || count <= length.effects).then(|| effect_sentence_at(effect, length)));
+        }
+        if let more @ 1.. = count.saturating_sub(length.effects) {
+            words.push(format!("… and {more} more"));
         }
     }
     words
@@ -240,6 +246,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_output_of_a_command_is_never_cut() {
+        let lines = |effect: &str| describe_event(&json!({ "effects": vec![effect; 30] }), Length::BRIEF).len();
+        assert_eq!((lines("log: [suite] ok"), lines("sync")), (31, 8));
+    }
 
     #[test]
     fn a_message_is_told_with_what_it_made_of_its_receiver() {

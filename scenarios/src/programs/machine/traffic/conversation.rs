@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports::traffic::live::{Decoded, LiveDecoder};
+use shaketable_reports::traffic::live::{Decoded, LiveDecoder, names_credential};
 
 use super::kinds::{self, Class, Classifier};
 use crate::programs::spec::execution_model::{ExecutionModel, Feature};
@@ -60,6 +60,20 @@ pub(in crate::programs) struct Conversation {
     pub(in crate::programs) in_flight: VecDeque<(u64, &'static str)>,
 }
 
+/// Returns the first keys and strings of MongoDB's `OP_MSG`, up to any credential.
+fn mongodb_words(data: &[u8]) -> Option<String> {
+    const OP_MSG: [u8; 4] = 2013_u32.to_le_bytes();
+    const MAX_WORDS: usize = 12;
+    const MAX_LENGTH: usize = 40;
+    // The header, the flags, the kind of the section and the length of its document come first.
+    let body = data.get(25..).filter(|_| data[12..16] == OP_MSG)?;
+    let is_binary = |byte: &u8| !(b' '..=b'~').contains(byte);
+    let texts = body.split_inclusive(is_binary).filter_map(|run| str::from_utf8(run.strip_suffix(&[0])?).ok());
+    let is_public = |text: &&str| !names_credential(text) && *text != "payload";
+    let words = texts.take_while(is_public).filter(|text| (2..=MAX_LENGTH).contains(&text.len()));
+    Some(Vec::from_iter(words.take(MAX_WORDS)).join(" "))
+}
+
 /// Credentials in an unknown protocol cannot be masked, so only a leading keyword is shown.
 fn summary(data: &[u8]) -> String {
     const LONGEST_HEADER: usize = 8;
@@ -70,8 +84,8 @@ fn summary(data: &[u8]) -> String {
         let follows_header = start == 0 || data[start - 1].is_ascii_control();
         (word.len() >= 3 && follows_header && (is_command || word.iter().all(u8::is_ascii_uppercase))).then_some(word)
     };
-    match (0..=LONGEST_HEADER).find_map(keyword) {
-        Some(word) => format!("{} … ({} bytes)", word.escape_ascii(), data.len()),
+    match mongodb_words(data).or_else(|| Some((0..=LONGEST_HEADER).find_map(keyword)?.escape_ascii().to_string())) {
+        Some(words) => format!("{words} … ({} bytes)", data.len()),
         None => format!("{} bytes", data.len()),
     }
 }
@@ -158,4 +172,11 @@ fn undecoded_data_shows_at_most_its_keyword() {
     assert_eq!(summary(b"A\0\0\0\x03INSERT INTO"), "INSERT … (16 bytes)");
     assert_eq!(summary(b"\x0b\0\0\x03open sesame"), "15 bytes");
     assert_eq!(summary(b"SECRET\r\n"), "8 bytes");
+}
+
+#[test]
+fn a_command_of_mongodb_shows_its_text_without_credentials() {
+    let document = b"\x02insert\0\x06\0\0\0users\0\x02name\0\x04\0\0\0ann\0\x02password\0\x07\0\0\0sesame\0\0";
+    let message = [&[0; 12][..], &2013_u32.to_le_bytes(), &[0; 9], document].concat();
+    assert_eq!(summary(&message), "insert users name ann … (79 bytes)");
 }
