@@ -181,7 +181,7 @@ fn describe_traffic(run: &mut Examination<'_>, observed: &Observed) {
     let (routes, nodes) = (&observed.requests.routes, run.setting.plan.nodes);
     let has_shared_files = run.program.client.as_ref().is_some_and(|tests| !tests.container.mounts.is_empty());
     if !has_shared_files && routes.keys().all(|(caller, _)| caller.index() < nodes) {
-        let remedy = "if it starts its own servers, declare them as services, so that faults can reach them";
+        let remedy = "check that its filter selects a test; if it starts its own servers, declare them as services";
         run.remark(RemarkClass::Gap, Remark::UNTESTED_SUITE, "the suite sends no request to a service", remedy);
     }
     if !routes.is_empty() && observed.requests.writes.is_empty() {
