@@ -16,6 +16,7 @@ use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::{EXCHANGE, Hit};
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{LOSE_RESPONSE, Occasion, REFUSE_REQUEST, RequestReport, SuiteCause};
+use crate::runtime::story::extend_lead;
 
 /// Judges each fault that selects a request, and reports the worst finding.
 pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {
@@ -54,7 +55,9 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     if let Some(index) = reported {
         let hit = hits[index].expect("only a fault that has hit can fail a test");
         let has_control = comparison.refusal(index).is_some();
-        run.report_finding(describe(run, attempt, (&faults[index], hit), &judgements[index], has_control));
+        let mut finding = describe(run, attempt, (&faults[index], hit), &judgements[index], has_control);
+        extend_lead(&mut finding.story, observed.errors.after_test(hit.after_test.as_deref()));
+        run.report_finding(finding);
     }
     let is_harmless = |it: &Observation| matches!(it, Observation::Tolerated(_) | Observation::ErrorReached);
     let mut cleared = if observations.iter().any(is_harmless) { without_faults.passing() } else { Vec::new() };

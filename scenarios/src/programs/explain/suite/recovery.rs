@@ -14,6 +14,7 @@ use crate::programs::machine::suite::{Attempt, Observed};
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{Occasion, RequestReport, SuiteCause, subject};
+use crate::runtime::story::extend_lead;
 
 /// The most tests that cannot run twice which a run lists.
 const MAX_LISTED: usize = 5;
@@ -51,7 +52,9 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     let Some((test, reason)) = finding else {
         return Ok(RequestReport { cleared: passed, ..RequestReport::default() });
     };
-    run.report_finding(describe(observed.attempts.last().expect("the test has failed in it"), test, reason));
+    let mut finding = describe(observed.attempts.last().expect("the test has failed in it"), test, reason);
+    extend_lead(&mut finding.story, observed.errors.last());
+    run.report_finding(finding);
     Ok(RequestReport::default())
 }
 

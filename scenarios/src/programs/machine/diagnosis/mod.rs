@@ -2,6 +2,7 @@
 //!
 //! Stacks and calls are added after the run, so they change neither its events nor its digest.
 
+pub(in crate::programs) mod errors;
 mod forms;
 pub(in crate::programs) mod message;
 mod waits;
@@ -20,6 +21,7 @@ use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use crate::programs::spec::execution_model::ExecutionModel;
 use crate::programs::spec::text::printable;
 use crate::runtime::story;
+use errors::ServiceErrors;
 use waits::Observed;
 
 /// An event at most this long before the end of a run has caused that end. A machine's clock may
@@ -40,6 +42,7 @@ pub(super) struct Evidence {
     symptoms: BTreeMap<String, Symptom>,
     /// Selects how the symptoms are read.
     model: Option<ExecutionModel>,
+    pub(super) errors: ServiceErrors,
     crash: Option<Capture<Crash>>,
     /// A test command that ran out of time, and the calls of all machines before it was killed.
     timeout: Option<Capture<(Job, Vec<Observed>)>>,
@@ -138,6 +141,12 @@ impl Evidence {
         } else if may_be_hang(violation) {
             explain_hang(violation, &waits::observe(&end.running()), None, end);
         }
+        if may_be_hang(violation) {
+            let (mut lines, lead) = (self.errors.last(), story::beginning(&violation.story));
+            // The description of a restart loop has quoted its error already.
+            lines.retain(|line| !lead.iter().any(|known| line.contains(known.trim())));
+            story::extend_lead(&mut violation.story, lines);
+        }
         if let Some(Symptom::Exit { log }) = symptom
             && let Some(words) = message::last_words(log)
         {
@@ -154,7 +163,8 @@ fn explain_hang(violation: &mut Violation, observed: &[Observed], timed_out: Opt
     if violation.property != READY_AFTER_HEAL.0 {
         story::extend_lead(&mut violation.story, describe_restart_loop(end));
     }
-    story::extend_lead(&mut violation.story, waits::describe_decisive(observed, timed_out, end));
+    let has_ended = violation.check == "command" && timed_out.is_none();
+    story::extend_lead(&mut violation.story, waits::describe_decisive(observed, timed_out, has_ended, end));
 }
 
 /// Describes the first service that keeps exiting. Its callers show only the effect of that.

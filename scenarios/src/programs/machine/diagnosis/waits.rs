@@ -104,8 +104,14 @@ pub(super) fn describe(
 }
 
 /// Returns the lines of the one call that most likely hangs, if any stands out: a request without a
-/// response, or else the call of a command that has `timed_out`.
-pub(super) fn describe_decisive(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) -> Vec<String> {
+/// response, or else the call of a command that has `timed_out`. `has_ended` says whether a failed
+/// test has ended by itself.
+pub(super) fn describe_decisive(
+    all: &[Observed],
+    timed_out: Option<(NodeId, Job)>,
+    has_ended: bool,
+    end: End<'_>,
+) -> Vec<String> {
     let views = all.iter().filter_map(|one| Some((View { all, host: end.host(one.machine)?, end }, &one.waits)));
     let views: Vec<(View<'_>, &Waits)> = views.collect();
     let mut candidates = Vec::new();
@@ -116,6 +122,11 @@ pub(super) fn describe_decisive(all: &[Observed], timed_out: Option<(NodeId, Job
             candidates.extend(calls.filter(|((suspicion, _), ..)| is_late || *suspicion <= Suspicion::Unanswered));
         }
     }
+    // Servers keep connecting to their stopped peers, which says nothing about an error response.
+    candidates.retain(|(_, view, _, call)| {
+        let mut suspects = call.connections.iter().filter(|it| view.rank(it).0 <= Suspicion::Unanswered);
+        !has_ended || suspects.any(|it| it.state != TcpState::Connecting)
+    });
     // A client whose server waits in turn shows only the effect of that wait.
     let is_waiting = |machine: NodeId| {
         let mut own = candidates.iter().filter(|(_, view, ..)| view.host.node == machine);

@@ -9,9 +9,11 @@ use shaketable_sim::time::Instant;
 use super::{Cluster, Guest};
 use crate::programs::machine::branch::Branch;
 use crate::programs::machine::diagnosis::End;
+use crate::programs::machine::diagnosis::errors::{Period, is_error};
 use crate::programs::machine::io::Io;
 use crate::programs::machine::observer;
 use crate::programs::spec::execution_model::ExecutionModel;
+use crate::programs::spec::text::printable;
 use crate::runtime::story;
 
 /// Why a run has no verdict after a user has taken over its machines.
@@ -55,6 +57,20 @@ impl Cluster {
 }
 
 impl Guest {
+    pub(super) fn note_log_line(&self, line: &str, io: &Io<'_>) {
+        if !is_error(line) || self.config.is_client(self.me) {
+            return;
+        }
+        let (peers, faults) = (self.cluster.peers.borrow(), self.cluster.faults.borrow());
+        let period = match (peers.has_outage(), peers.disruptions, io.clock_step) {
+            (true, ..) => Period::DuringFault,
+            (false, 0, 0) => Period::BeforeFaults,
+            _ => Period::AfterFault,
+        };
+        let (service, test) = (self.config.name(self.me), faults.requests.after_test());
+        self.cluster.evidence.borrow_mut().errors.add(&service, &printable(line), period, test);
+    }
+
     pub(super) fn on_fatal_signal(&self, crash: Crash, io: &mut Io<'_>) {
         if let Some(handler) = observer::take_crash_handler(crash.id) {
             handler(self.host.machine.borrow_mut().detach().map_err(|error| error.to_string()));

@@ -44,8 +44,14 @@ impl FaultHandler for Cluster {
         let Faults { requests, races, .. } = &*self.faults.borrow();
         let (requests, recording) = (requests.clone(), Arc::new(races.recording.clone()));
         let race = races.driver.as_ref().and_then(|driver| driver.result.clone());
-        diagnosis.requests =
-            Some(Arc::new(Observed { requests, attempts: self.suite.borrow().attempts.clone(), recording, race }));
+        let errors = self.evidence.borrow().errors.clone();
+        diagnosis.requests = Some(Arc::new(Observed {
+            requests,
+            attempts: self.suite.borrow().attempts.clone(),
+            recording,
+            race,
+            errors,
+        }));
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use shaketable_sim::time::{Instant, Span};
 
+use super::diagnosis::errors::ServiceErrors;
 use super::races::{Obstacle, Recording, Trial};
 use super::traffic::RequestLog;
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, LONG_WITHIN};
@@ -22,6 +23,7 @@ pub(in crate::programs) struct Observed {
     pub(in crate::programs) recording: Arc<Recording>,
     /// `None` unless the run has reached the first request of its race.
     pub(in crate::programs) race: Option<Result<Trial, Obstacle>>,
+    pub(in crate::programs) errors: ServiceErrors,
 }
 
 impl Observed {
