@@ -75,6 +75,11 @@ impl RaceList {
         pairs
     }
 
+    /// Returns the result of each pair so far.
+    pub(super) fn states(&self) -> Vec<State> {
+        self.pairs().values().map(|results| pair_result(results).unwrap_or(State::Pending)).collect()
+    }
+
     /// Returns the number of pairs that have had a trial, and the number of all.
     pub(crate) fn counts(&self) -> (usize, usize) {
         let pairs = self.pairs();

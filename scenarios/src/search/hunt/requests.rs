@@ -55,9 +55,17 @@ impl RequestList {
         self.trials.all().iter().any(|(_, state)| *state != State::Pending)
     }
 
-    /// Returns the number of sites that have failed in a pack, and have yet to run alone.
+    pub(super) fn states(&self) -> Vec<State> {
+        self.trials.all().iter().map(|(_, state)| *state).collect()
+    }
+
+    /// Returns the sites that have failed in a pack, and have yet to run alone.
+    pub(super) fn suspects(&self) -> impl Iterator<Item = &RequestSite> {
+        self.trials.unconfirmed(self.similarity())
+    }
+
     pub(crate) fn unconfirmed(&self) -> usize {
-        self.trials.unconfirmed(self.similarity()).count()
+        self.suspects().count()
     }
 
     /// Returns the rule by which two sites need only one confirmation.
