@@ -19,7 +19,7 @@ pub(crate) struct Output {
 ///
 /// It runs the program built for this test, or the one that `SHAKETABLE_TESTED` names. So another
 /// build can be tested without compiling all test dependencies again.
-pub(crate) fn command(args: &[&str]) -> Command {
+pub(crate) fn command_as_typed(args: &[&str]) -> Command {
     let built = env!("CARGO_BIN_EXE_shaketable").to_owned();
     let mut command = Command::new(std::env::var("SHAKETABLE_TESTED").unwrap_or(built));
     command.args(args).arg("--progress=none").current_dir(ROOT).stdin(Stdio::null()).env_remove("COLUMNS");
@@ -29,10 +29,28 @@ pub(crate) fn command(args: &[&str]) -> Command {
     command
 }
 
+/// Like [`command_as_typed`], but a hunt prints its full report, which has more facts to check.
+pub(crate) fn command(args: &[&str]) -> Command {
+    match args {
+        [name @ ("hunt" | "test"), rest @ ..] => command_as_typed(&[&[*name, "--details"], rest].concat()),
+        _ => command_as_typed(args),
+    }
+}
+
 pub(crate) fn shaketable(args: &[&str]) -> Output {
     let output = command(args).output().expect("the program runs");
     let text = |bytes| String::from_utf8(bytes).expect("the program prints UTF-8");
     Output { stdout: text(output.stdout), stderr: text(output.stderr), code: output.status.code() }
+}
+
+/// Runs a command line for 80 columns, and returns all of its output, which must fit 24 rows.
+#[track_caller]
+pub(crate) fn one_screen(directory: &Path, line: &str, code: i32) -> String {
+    let mut command = command_as_typed(&Vec::from_iter(line.split(' ')));
+    let output = command.current_dir(directory).env("COLUMNS", "80").output().expect("the program runs");
+    let text = String::from_utf8([output.stderr, output.stdout].concat()).expect("the program prints UTF-8");
+    assert!(output.status.code() == Some(code) && text.lines().count() <= 24, "{}\n{text}", output.status);
+    text
 }
 
 /// Starts a command, kills it when `wait` returns, and returns its exit status once its worker
