@@ -106,7 +106,8 @@ pub use {
     results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
     results::evidence::Evidence,
     results::hunt_details::{
-        CrashSiteResults, Executions, FindingDetails, HuntDetails, MechanismTotals, PatternResult, Unreached,
+        CrashSiteResults, Executions, FindingDetails, HuntDetails, ListProgress, MechanismTotals, PatternResult,
+        Unreached,
     },
     results::needed_faults::{FaultComparison, NeededFaults},
     results::properties::{PropertyResult, add_properties_json},
@@ -115,7 +116,7 @@ pub use {
     results::service::{Configuration, ServiceFigures},
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
     text::ci::junit::outcomes_junit,
-    text::hunt::{hunted_text_with, new_finding_text},
+    text::hunt::{closing::hunt_closing_text, finding::Synopsis, hunted_text_with, new_finding_text},
     text::needed_faults::needed_faults_text,
     text::replay::{brief_replay, replay_heading, replayed_with},
     text::{also_in_lines, brief::FEW, check::wrong, columns, counted, grouped, shrink::headline, visible},

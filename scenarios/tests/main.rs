@@ -11,5 +11,6 @@ mod readable;
 mod recipes;
 mod recorded;
 mod ring;
+mod short_hunts;
 mod summary;
 mod tidy;

@@ -3,7 +3,9 @@
 use shaketable_sim::faults::{FAULTS, FaultType};
 use shaketable_sim::param::Args;
 use shaketable_sim::protocol::internal::HOSTED_FAULTS;
+use shaketable_sim::time::{Instant, Span};
 
+use super::rounded;
 use crate::recording::{Band, LaneAt, Recording};
 
 pub(crate) fn built_in(kind: &str) -> Option<&'static FaultType> {
@@ -52,7 +54,28 @@ pub(crate) fn without_defaults(line: &str) -> String {
 
 /// A fault in a few words: `crash n2 (keep=50%)`, `cut n1 → n2`.
 pub(crate) fn label(kind: &str, table: &str) -> String {
-    let Some(mut entries) = specified(kind, table) else { return format!("{kind} {table}") };
+    specified(kind, table).map_or_else(|| format!("{kind} {table}"), |entries| label_of(kind, entries))
+}
+
+/// Splits a fault of programs, as a scenario file has it, into its label and its time: `kill db`
+/// and ` at 1s for 200ms`.
+pub(crate) fn with_time(line: &str) -> (String, String) {
+    let parsed = line.split_once(" = ").and_then(|(kind, table)| Some((kind, specified(kind, table)?)));
+    let Some((kind, mut entries)) = parsed else { return (line.to_owned(), String::new()) };
+    // Such a fault waits from the start for its test, which the violation names.
+    let awaits_test = entries.iter().any(|(key, _)| *key == "after-test");
+    let time = entries.extract_if(.., |(key, _)| ["at", "for", "permanent", "after-test"].contains(key));
+    let time = time.filter(|_| !awaits_test).map(|(key, value)| match (key, value.trim_matches('"').parse::<Span>()) {
+        ("permanent", _) => ", permanently".to_owned(),
+        (_, Ok(span)) => format!(" {key} {}", rounded(Instant::ZERO + span)),
+        (_, Err(_)) => format!(" {key} {value}"),
+    });
+    let time = time.collect();
+    // For programs, `crash` would suggest the end of a process.
+    (label_of(kind, entries).replacen(kind, if kind == "crash" { "power loss of" } else { kind }, 1), time)
+}
+
+fn label_of(kind: &str, mut entries: Vec<(&str, &str)>) -> String {
     // These only say how the fault was chosen.
     entries.retain(|entry| {
         entry.0 != "max-down" && (entry.0 != "seed" || built_in(kind).is_none()) && *entry != ("disk", "\"exact\"")

@@ -18,14 +18,15 @@ pub struct Evidence<'a>(pub &'a Coverage);
 /// Something that the passing runs did not test.
 pub(crate) struct Gap {
     /// The name in JSON.
-    kind: String,
+    pub(crate) kind: String,
     pub(crate) reason: String,
     pub(crate) remedy: String,
     pub(crate) prevents_pass: bool,
 }
 
 const UNINJECTED_FAULT: &str = "uninjected-fault";
-const NO_EFFECTIVE_FAULT: &str = "no-effective-fault";
+pub(crate) const NO_EFFECTIVE_FAULT: &str = "no-effective-fault";
+pub(crate) const UNFINISHED_LIST: &str = "unfinished-list";
 
 impl Gap {
     pub(crate) fn is_about_faults(&self) -> bool {
@@ -53,6 +54,10 @@ impl Evidence<'_> {
     /// Returns whether the result is *nothing tested*, unless there is a violation.
     pub fn is_insufficient(self) -> bool {
         !self.decisive_gaps().is_empty()
+    }
+
+    pub(crate) fn has_unfinished_list(self) -> bool {
+        Remark::all(RemarkClass::Gap, self.0).iter().any(|gap| gap.kind == UNFINISHED_LIST)
     }
 
     /// Returns the gaps that prevent a pass.
@@ -83,7 +88,7 @@ impl Evidence<'_> {
     }
 
     /// Returns the remarks other than gaps. They also apply if no run has passed.
-    fn remarks(self) -> impl Iterator<Item = Remark> {
+    pub(crate) fn remarks(self) -> impl Iterator<Item = Remark> {
         let classes = [RemarkClass::Checked, RemarkClass::Advice, RemarkClass::Setup];
         let with_count = move |remark: Remark| match remark.count(self.0) {
             Some(count) => {
@@ -194,8 +199,10 @@ impl Evidence<'_> {
                 "no fault had an effect in a passing run",
                 "add runs, or aim the faults at links and disks that are in use",
             )
-        } else if Remark::all(RemarkClass::Gap, self.0).iter().any(|gap| gap.kind == "unfinished-list") {
+        } else if self.has_unfinished_list() {
             ("no fault was injected", "give the hunt more time or runs")
+        } else if prevents_pass && self.0.never_struck.is_empty() && self.0.property("command/suite").is_some() {
+            ("no fault was injected", "check that the command and its filter select tests that change data")
         } else if prevents_pass || !self.0.never_struck.is_empty() {
             (
                 "no fault was injected",

@@ -5,6 +5,7 @@ use shaketable_sim::time::Span;
 
 use super::exit::Exit;
 use super::needed_faults::NeededFaults;
+use crate::text::grouped;
 
 /// The complement of a [`Hunted`](super::hunt::Hunted).
 #[derive(Default)]
@@ -23,6 +24,33 @@ pub struct HuntDetails {
     pub executions: Option<Executions>,
     /// The exit status of the process, if that is not just the result of the hunt.
     pub exit: Option<Exit>,
+    /// The lists of all scenarios.
+    pub lists: Vec<ListProgress>,
+    /// About how many runs would finish those lists.
+    pub remaining_runs: u64,
+    /// The wall time of those runs, if it is known.
+    pub remaining_time: Option<Span>,
+}
+
+/// How far a hunt has got through one list of faults.
+#[derive(Default)]
+pub struct ListProgress {
+    /// A noun in the plural, such as `lost responses`.
+    pub name: &'static str,
+    /// The number of its entries.
+    pub all: usize,
+    /// Those that have a result, or are suspects.
+    pub tried: usize,
+    /// Those that have failed.
+    pub failed: usize,
+    /// Those whose failure may be no bug.
+    pub to_review: usize,
+    /// Those without a verdict.
+    pub inconclusive: usize,
+    /// Those after which no check has run.
+    pub untested: usize,
+    /// The names of those that have failed together with others, and have yet to run alone.
+    pub suspects: Vec<String>,
 }
 
 /// What a hunt knows about a finding, besides the fields of its released type.
@@ -100,6 +128,17 @@ pub struct Executions {
 }
 
 impl HuntDetails {
+    /// Says how little was tried, if a list is unfinished.
+    pub(crate) fn shortfall(&self) -> Option<String> {
+        let sum = |count: fn(&ListProgress) -> usize| self.lists.iter().map(|list| count(list) as u64).sum::<u64>();
+        let (tried, all) = (sum(|list| list.tried), sum(|list| list.all));
+        let name = if let [list] = &self.lists[..] { list.name } else { "planned faults" };
+        if tried < all {
+            return Some(format!("only {} of {} {name} tried", grouped(tried), grouped(all)));
+        }
+        (self.remaining_runs > 0).then(|| format!("some {name} need further runs"))
+    }
+
     /// Returns the further keys of `speed`.
     pub(super) fn speed_json(&self) -> Vec<(&'static str, Value)> {
         let mut keys = Vec::new();

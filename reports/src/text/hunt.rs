@@ -1,9 +1,15 @@
 //! The result of `hunt` for a terminal: the violations with the commands that reproduce them, the
 //! scenarios in which nothing was found, and the canaries, which show whether the hunt finds
 //! anything at all.
+//!
+//! This is the text of `--details`. [`finding`] and [`closing`] write the short report.
+
+pub(crate) mod closing;
+pub(crate) mod finding;
 
 use shaketable_sim::protocol::internal::TO_REVIEW;
 
+use super::cells::labelled;
 use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
 use crate::results::hunt::{Canary, Finding, First, HuntFinding, Hunted, HuntedScenario};
@@ -29,13 +35,16 @@ pub fn hunted_text_with(hunted: &Hunted, details: &HuntDetails, style: Style) ->
     parts.extend(details.unreached.iter().filter_map(unreached));
     let (tint, found) = sentence(hunted);
     let (found, base, folder) = (style.paint(tint, &found), hunted.base, &hunted.folder);
+    let shortfall = details.shortfall().map_or(String::new(), |text| format!("; {text}"));
     let last = format!(
-        "{found} in {}, with strategy {} from seed {base}; rerun the command to resume from {folder}\n",
+        "{found} in {}, with strategy {} from seed {base}{shortfall}; rerun the command to resume from {folder}\n",
         runs(hunted),
         hunted.strategy
     );
     let evidence = super::evidence::lines(&coverage.collect::<Vec<_>>(), style);
-    parts.push(evidence + &canaries(hunted, style) + &last);
+    let suspects = details.lists.iter().flat_map(|list| &list.suspects);
+    let suspects: String = suspects.map(|name| labelled(Tint::Doubtful, "suspected", &visible(name), style)).collect();
+    parts.push(evidence + &suspects + &canaries(hunted, style) + &last);
     parts.join("\n")
 }
 

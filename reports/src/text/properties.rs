@@ -3,6 +3,7 @@
 use shaketable_sim::protocol::internal::PropertySummary;
 use shaketable_sim::run::Coverage;
 
+use crate::results::evidence::Evidence;
 use crate::results::properties::{PropertyResult, by_severity, kind_name};
 use crate::text::{Style, Tint, grouped, visible};
 
@@ -37,8 +38,12 @@ fn table(scenario: Option<&str>, coverage: &Coverage, style: Style) -> Option<St
     let scenario = scenario.map(|name| format!(" of {}", visible(name))).unwrap_or_default();
     let head = format!("{:11}  {}  property{scenario}", "result", columns("kind", "satisfied", "violated"));
     let mut lines = vec![style.paint(Tint::Faint, &head)];
+    let is_unfinished = Evidence(coverage).has_unfinished_list();
     for (property, result) in rows.chunk_by(|one, other| one.1 == other.1).rev().flatten() {
-        let (word, tint) = label(*result);
+        let (word, tint) = match result {
+            PropertyResult::Held if is_unfinished => ("unfinished".to_owned(), Tint::Doubtful),
+            _ => label(*result),
+        };
         let mut cells = vec![
             style.paint(tint, &format!("{word:11}")),
             columns(kind(property), &grouped(property.satisfied), &grouped(property.violated)),

@@ -107,6 +107,7 @@ fn merge_hunt(files: &[PathBuf], args: &Merge, look: &Look, tables: Tables) -> i
         ));
     }
     let output = hunt::Output {
+        details: args.details.details,
         format: args.format,
         report: &args.report,
         junit: &args.junit,

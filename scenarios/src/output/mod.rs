@@ -4,6 +4,7 @@
 
 pub(crate) mod atomic_file;
 pub(crate) mod destination;
+pub(crate) mod heartbeat;
 pub(crate) mod junit;
 pub(crate) mod own_files;
 mod permissions;

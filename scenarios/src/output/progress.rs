@@ -8,6 +8,7 @@ use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use shaketable_reports::{counted, grouped};
 
+use crate::output::heartbeat::Heartbeat;
 use crate::output::terminal::tell;
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
@@ -15,9 +16,16 @@ pub(crate) enum Show {
     /// A bar on a terminal, otherwise lines
     Auto,
     Bar,
-    /// A line every ten seconds
+    /// A line about every ten seconds
     Counter,
     None,
+}
+
+impl Show {
+    /// Starts the heartbeat of a command, unless the user wants no progress.
+    pub(crate) fn heartbeat(self, quiet: bool, status: &str) -> Option<Heartbeat> {
+        (!quiet && self != Show::None).then(|| Heartbeat::start(status, self != Show::Counter))?
+    }
 }
 
 /// The progress of a sweep.

@@ -11,6 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use terminal_size::{Width, terminal_size_of};
 
+use super::heartbeat;
+
 /// The streams that the process started with, once they are redirected.
 struct Original {
     stdout: File,
@@ -21,6 +23,7 @@ static ORIGINAL: OnceLock<Original> = OnceLock::new();
 
 /// Returns the stream for results.
 pub(crate) fn stdout() -> Box<dyn Write> {
+    heartbeat::before_output();
     ORIGINAL.get().map_or_else(|| Box::new(io::stdout().lock()) as _, |original| Box::new(&original.stdout) as _)
 }
 
@@ -32,6 +35,7 @@ pub(crate) fn child_stdout() -> io::Result<Stdio> {
 
 /// Returns the stream for diagnostics.
 pub(crate) fn stderr() -> Box<dyn Write> {
+    heartbeat::before_output();
     ORIGINAL.get().map_or_else(|| Box::new(io::stderr().lock()) as _, |original| Box::new(&original.stderr) as _)
 }
 

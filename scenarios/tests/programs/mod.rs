@@ -52,6 +52,7 @@ mod schedule;
 mod search;
 mod secrets;
 mod services;
+mod short_reports;
 mod snapshots;
 mod steps;
 mod stored_hunts;

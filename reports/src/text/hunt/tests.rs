@@ -115,3 +115,26 @@ fn a_passing_scenario_does_not_hide_one_whose_runs_were_all_excused() {
     hunted.grounds.push(HuntedScenario { exceeded, completed: 0, finding: 0, ..passing });
     assert_eq!((hunt().exit(), hunted.exit()), (Exit::Pass, Exit::NothingTested));
 }
+
+#[test]
+fn the_last_line_of_the_short_report_agrees_with_the_exit_code() {
+    let last_line = |hunted: Hunted| {
+        let text = closing::hunt_closing_text(&hunted, &HuntDetails::default(), &[], Style::Plain);
+        text.lines().last().unwrap().to_owned()
+    };
+    let missed = Canary { protocol: "raft".to_owned(), runs: 40, found: None };
+    let doubtful = HuntedScenario { inconclusive: Some(Notice { seeds: 1, first: 1, why: "so".into() }), ..ground() };
+    assert_eq!(last_line(hunt()), "nothing found in 2,048 runs");
+    assert!(last_line(Hunted { canaries: vec![missed], ..hunt() }).starts_with("nothing tested"));
+    assert!(last_line(Hunted { grounds: vec![doubtful], ..hunt() }).starts_with("inconclusive"));
+}
+
+#[test]
+fn a_race_has_its_schedule_in_place_of_a_fault() {
+    let summary = "a row is lost\nboth were sent at once\nthe statuses are 201 and 500";
+    let details = FindingDetails { summary: Some(summary.to_owned()), ..FindingDetails::default() };
+    let race = HuntFinding { protocol: "program".to_owned(), signature: "race/state".to_owned(), ..prey(false) };
+    let text = finding::Synopsis::of_programs(&details).text(&race, Style::Plain);
+    let start = "\nFAILED  a row is lost\n  when      both were sent at once\n  statuses  201 and 500\n  replay";
+    assert!(text.starts_with(start), "{text}");
+}

@@ -234,6 +234,7 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
     #[cfg(feature = "programs")]
     let _snapshots =
         has_many_runs(&cli.command).then(|| crate::programs::Snapshots::enable(cli.snapshot_memory, cli.look.quiet));
+    let _heartbeat = first_status(&cli.command).and_then(|status| cli.look.progress.heartbeat(cli.look.quiet, status));
     let done = match &cli.command {
         #[cfg(feature = "protocols")]
         Command::Demo(args) => demo::demo(args, &cli.look, &tables),
@@ -273,6 +274,18 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         tell(&format!("error: cannot write: {error}\n"));
         Exit::Usage
     })
+}
+
+/// Returns the first status of a command that has a heartbeat. The other commands count their seeds
+/// or steps, or leave the terminal to another program.
+fn first_status(command: &Command) -> Option<&'static str> {
+    match command {
+        Command::Hunt(_) => Some("starting the system"),
+        Command::Regress { .. } => Some("running the regression cases"),
+        #[cfg(feature = "programs")]
+        Command::Inspect(args) if args.boot || args.operations => Some("starting the system"),
+        _ => None,
+    }
 }
 
 #[cfg(feature = "programs")]

@@ -1,5 +1,6 @@
 //! `shaketable hunt`: searches for failures within a budget, and resumes where it stopped.
 
+mod announcer;
 mod results;
 mod run;
 
@@ -20,6 +21,7 @@ use crate::cli::shard::Part;
 use crate::cli::{Format, Look, Search};
 use crate::guard::interrupt;
 use crate::input::selection::{ComposeOptions, Selection};
+use crate::output::heartbeat;
 use crate::output::junit::Junit;
 use crate::output::progress::Reminder;
 use crate::output::report_file::Report;
@@ -78,6 +80,10 @@ pub(crate) struct HuntArgs {
     /// Does not affect what a given number of runs finds.
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
+
+    /// Print the full report, with all properties, counts and remarks
+    #[arg(long, overrides_with = "details")]
+    pub(crate) details: bool,
 
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
@@ -155,7 +161,7 @@ pub(super) const FROM_MAX: u64 = 1 << 62;
 pub(super) const OUT: &str = "shaketable-out";
 
 const SLOW_SUITE: &str = "note: the suite is slow in the simulator, and a hunt runs it many times\n  \
-    help: select fewer tests; if the command compiles them, build them first, as with `cargo test --no-run` or `go test -c`\n";
+    help: select fewer tests, and do any build before the command\n";
 
 /// Runs a hunt, and prints the results.
 ///
@@ -163,6 +169,7 @@ const SLOW_SUITE: &str = "note: the suite is slow in the simulator, and a hunt r
 /// If the report cannot be printed.
 pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
     let output = Output {
+        details: args.details,
         format: args.format,
         report: &args.report,
         junit: &args.junit,
@@ -176,7 +183,9 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     };
     if !look.quiet {
         let (before, folder) = (counted(opened.state.runs(), "run"), opened.store.folder.display());
-        tell(&format!("hunting from seed {} in {folder}, {before} already completed\n", opened.store.base));
+        let is_resumed = opened.state.runs() > 0;
+        let before = if is_resumed || args.details { format!(", {before} already completed") } else { String::new() };
+        tell(&format!("hunting from seed {} in {folder}{before}\n", opened.store.base));
     }
     let has_default_time = !args.has_budget() && !args.is_test;
     if has_default_time && !look.quiet {
@@ -253,9 +262,12 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     folder.extend(shard.map(shard_folder));
     let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
     let build = Build { scenarios: &scenarios, is_guided: search == Search::Guided };
+    heartbeat::set_status("running without faults");
     // The store identifies the build by its run without faults.
     let reminder = (!output.look.quiet && scenarios.iter().any(Scenario::has_suite)).then(|| {
-        tell("running the suite without faults\n");
+        if args.details {
+            tell("running the suite without faults\n");
+        }
         Reminder::after(Duration::from_secs(40), SLOW_SUITE)
     });
     let (store, earlier) = Store::open(&folder, (identity, build), args.from, || fresh(1).start)?;
@@ -264,6 +276,7 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     if args.has_waivers() {
         state.separate_failures();
     }
+    heartbeat::set_status("replaying the saved cases");
     warn(&recall(&mut state, &scenarios, &store, &output.tables));
     Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards: Vec::new() })
 }
@@ -303,9 +316,7 @@ fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<(Opene
 fn resume(earlier: Earlier, scenarios: &[Scenario], look: &Look) -> State {
     let reason = match earlier {
         Earlier::Nothing => return State::new(scenarios),
-        Earlier::OtherBuild => {
-            "this hunt was started by a different build of the simulator or the tested system, so it".to_owned()
-        }
+        Earlier::OtherBuild(difference) => format!("{difference}, so the hunt"),
         Earlier::So(state) => match state.changes(scenarios) {
             Some(changes) => format!("the tested system has changed ({changes}), so the hunt"),
             None => return state.of(scenarios),

@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use crate::sweep::shards::Shard;
 use shaketable_reports::{
-    Canary, FindingDetails, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command, counted,
+    Canary, FindingDetails, First, HuntDetails, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split,
+    command, counted,
 };
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::time::Span;
@@ -74,10 +75,7 @@ pub(super) fn grounds(
             reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
         };
         let mut coverage = lane.judged_coverage(scenario, state.runs());
-        // The run of a suite without faults has no controls, and so predicts too little.
-        let is_timed = clock.runs > u64::from(scenario.has_suite());
-        let threads = threads.and_then(|threads| u32::try_from(threads.get()).ok()).filter(|_| is_timed);
-        lane.add_progress(scenario, shard, threads.map(|threads| clock.mean() / threads), &mut coverage);
+        lane.add_progress(scenario, shard, run_time(scenario, *clock, threads), &mut coverage);
         for shard in stopped_shards {
             let reason = format!("shard {shard} was stopped before the end of its budget");
             Remark::new(RemarkClass::Gap, Remark::UNFINISHED_SHARD, &reason, "resume it, and merge again")
@@ -101,6 +99,32 @@ pub(super) fn grounds(
         }
     };
     scenarios.iter().zip(&state.lanes).zip(clocks).map(ground).collect()
+}
+
+/// Returns the wall time that a further run will take, if that is known.
+fn run_time(scenario: &Scenario, clock: Clock, threads: Option<NonZeroUsize>) -> Option<Duration> {
+    // The run of a suite without faults has no controls, and so predicts too little.
+    let is_timed = clock.runs > u64::from(scenario.has_suite());
+    Some(clock.mean() / u32::try_from(threads?.get()).ok().filter(|_| is_timed)?)
+}
+
+/// Adds the progress through the lists of all scenarios.
+pub(super) fn add_lists(
+    details: &mut HuntDetails,
+    scenarios: &[Scenario],
+    state: &State,
+    shard: Shard,
+    (clocks, threads): (&[Clock], Option<NonZeroUsize>),
+) {
+    let mut time = Some(Duration::ZERO);
+    for ((scenario, lane), clock) in scenarios.iter().zip(&state.lanes).zip(clocks) {
+        let runs = lane.remaining_runs(shard);
+        details.lists.extend(lane.lists(scenario));
+        details.remaining_runs += runs;
+        let own = || run_time(scenario, *clock, threads)?.checked_mul(runs.try_into().ok()?);
+        time = time.and_then(|sum| sum.checked_add(own()?));
+    }
+    details.remaining_time = time.map(span);
 }
 
 /// A test that has failed in a screening may show a bug, so a hunt cannot pass before it knows.

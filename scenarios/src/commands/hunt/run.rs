@@ -4,20 +4,20 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
-use shaketable_reports::{Executions, Exit, HuntDetails, Hunted, counted, grouped, hunted_text_with, new_finding_text};
+use shaketable_reports::{Executions, Exit, HuntDetails, Hunted, counted, grouped, hunted_text_with};
 use shaketable_reports::{Style, outcomes_junit};
-use shaketable_sim::time::Span;
 
-use super::results::{canaries, details, grounds, prey, span, write_pages};
+use super::announcer::Announcer;
+use super::results::{add_lists, canaries, details, grounds, prey, span, write_pages};
 use crate::cases::case_format;
 use crate::cli::{Format, Look, Search};
 use crate::execution::parallel::threads;
 use crate::execution::runner::{Budget, Runner};
 use crate::guard::{self, interrupt};
+use crate::output::heartbeat;
 use crate::output::junit::Junit;
-use crate::output::progress::Progress;
 use crate::output::report_file::Report;
-use crate::output::terminal::{print, stderr_style, stdout_style, tell};
+use crate::output::terminal::{print, stdout_style, tell};
 use crate::runtime::RunCost;
 use crate::runtime::executions::ExecutionCounts;
 use crate::scenario::Scenario;
@@ -27,9 +27,13 @@ use crate::sweep::case_store::Cases;
 use crate::sweep::shards::Shard;
 use crate::triage::{Baseline, Collector};
 
+/// The runs of Rust protocols are too fast for a status after each.
+const STATUS_INTERVAL: Duration = Duration::from_millis(200);
+
 /// The options that `hunt` and `merge` share.
 pub(in crate::commands) struct Output<'a> {
     pub(in crate::commands) format: Format,
+    pub(in crate::commands) details: bool,
     pub(in crate::commands) report: &'a Report,
     pub(in crate::commands) junit: &'a Junit,
     pub(in crate::commands) baseline: &'a Baseline,
@@ -85,15 +89,22 @@ pub(super) fn run(
         stop: interrupt::handle_by_cancelling(),
     });
 
-    let (mut progress, before) = (Progress::lines(look.progress, look.quiet), state.runs());
+    let has_programs = scenarios.iter().any(|scenario| scenario.runtime.cost() == RunCost::Seconds);
+    let (mut announcer, mut updated, before) = (Announcer::new(output, folder, strategy), began, state.runs());
+    let show_status = |state: &State| heartbeat::set_status(&progress_line(&scenarios, state, before, began.elapsed()));
+    heartbeat::set_deadline(runner.budget.deadline);
+    show_status(&state);
     let mut watch = |event: Event<'_>| match event {
-        Event::Progress(state) => progress.say(|elapsed| progress_line(state, before, elapsed, limits.lasting)),
-        Event::Found(_) | Event::Phase(_) if look.quiet => {}
-        Event::Phase(text) => progress.tell(&format!("{text}\n")),
-        Event::Found(find) => {
-            let (finding, details) = (prey(find, folder, strategy, None), details(find, folder, strategy, None));
-            progress.tell(&format!("{}\n", new_finding_text(&finding, &details, stderr_style(look.color))));
+        _ if look.quiet => {}
+        Event::Progress(state) => {
+            announcer.on_run(state);
+            if has_programs || updated.elapsed() >= STATUS_INTERVAL {
+                updated = Instant::now();
+                show_status(state);
+            }
         }
+        Event::Phase(text) => tell(&format!("{text}\n")),
+        Event::Found(find) => announcer.on_finding(find),
     };
     let options = Options {
         is_guided: search == Search::Guided,
@@ -104,7 +115,8 @@ pub(super) fn run(
     let mut hunt = Hunt::new(&scenarios, (&cases, &store), state, options, &mut watch);
     let kept = hunt.run(runner);
     let Summary { state, clocks, branches, details: own_details, removal_time, troubles } = hunt.finish();
-    progress.finish();
+    heartbeat::set_deadline(None);
+    heartbeat::set_status("writing the report");
     warn(&troubles);
     if let Some(changes) = state.changes(&scenarios) {
         tell(&format!(
@@ -142,7 +154,6 @@ pub(super) fn run(
     }
     let document = || done.document_with(&findings, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
     let written = output.report.write(document);
-    let has_programs = scenarios.iter().any(|scenario| scenario.runtime.cost() == RunCost::Seconds);
     let executions = Executions {
         by_purpose: executions.since_then(),
         removal_runs: state.removal_runs,
@@ -151,10 +162,12 @@ pub(super) fn run(
     let exit = conclude(done.exit()).or(if kept.is_ok() && written { Exit::Pass } else { Exit::Usage });
     let mut details =
         HuntDetails { findings, executions: has_programs.then_some(executions), exit: Some(exit), ..own_details };
+    add_lists(&mut details, &scenarios, &state, store.part(), (&clocks, timed_threads));
     let exit = output.junit.write(exit, &|| junit(&done, &details, exit));
     details.exit = Some(exit);
     print(&match output.format {
-        Format::Human => hunted_text_with(&done, &details, stdout_style(look.color)),
+        Format::Human if output.details => hunted_text_with(&done, &details, stdout_style(look.color)),
+        Format::Human => announcer.finish(&state, &done, &details),
         Format::Json => format!("{:#}\n", done.json_with(&details)),
     })?;
     // Print the findings first: they matter more than the state to resume from.
@@ -165,41 +178,29 @@ pub(super) fn run(
 }
 
 /// Describes the progress, for people who wait.
-fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<Duration>) -> String {
-    let rate = match u128::from(state.runs() - before) * 1_000_000 / elapsed.as_millis().max(1) {
+fn progress_line(scenarios: &[Scenario], state: &State, before: u64, elapsed: Duration) -> String {
+    let found = counted(state.finds.iter().filter(|find| !find.expected).count() as u64, "failure");
+    let start = format!("{}, {found}", counted(state.runs(), "run"));
+    let runs = state.runs().saturating_sub(before);
+    if let ([scenario], [lane]) = (scenarios, &state.lanes[..])
+        && let remaining @ 1.. = lane.remaining_runs(Shard::WHOLE)
+    {
+        let lists = lane.lists(scenario);
+        if let Some(suspect) = lists.iter().find_map(|list| list.suspects.first()) {
+            return format!("{start}; confirming {suspect}");
+        }
+        let (tried, all) = lists.iter().fold((0, 0), |(tried, all), list| (tried + list.tried, all + list.all));
+        let minutes = elapsed.as_secs().saturating_mul(remaining).checked_div(runs).map(|seconds| seconds / 60 + 1);
+        let needed = minutes.map_or(String::new(), |minutes| format!(", about {minutes}min more"));
+        return format!("{start}; {tried} of {all} faults tried{needed}");
+    }
+    let rate = match u128::from(runs) * 1_000_000 / elapsed.as_millis().max(1) {
+        0 => return start,
         thousandths @ 1..1_000 => format!("0.{thousandths:03}"),
         thousandths => grouped(u64::try_from(thousandths / 1_000).unwrap_or(u64::MAX)),
     };
-    let found = state.finds.iter().filter(|find| !find.expected).count() as u64;
-    let blind = state.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0);
-    let canary = if blind { ", canary not found yet" } else { "" };
-    let left = match lasting.map(|lasting| lasting.checked_sub(elapsed)) {
-        Some(Some(left)) => format!(", {} left", Span::secs(left.as_secs())),
-        Some(None) => ", finishing the current runs".to_owned(),
-        None => String::new(),
-    };
-    if let [lane] = &state.lanes[..]
-        && let (tried, all @ 1..) = lane.races.counts()
-    {
-        let (runs, failures) = (counted(state.runs(), "run"), counted(found, "failure"));
-        return format!("{runs}, {tried} of {all} pairs of requests, {failures} found{left}");
-    }
-    if let [lane] = &state.lanes[..]
-        && let ((tried, all), runs @ 1..) = (lane.requests.counts(), lane.requests.remaining_runs())
-    {
-        // The elapsed time includes the control runs and the confirmations.
-        // The run without faults, which is the first, precedes that time.
-        let timed = state.runs().saturating_sub(before.max(1)).max(1);
-        // A fault that breaks a shared fixture takes a whole run, which only the pace so far shows.
-        let pace = state.runs().saturating_sub(1) * (all - tried) as u64 / tried.max(1) as u64;
-        let runs = runs.max(runs.midpoint(pace));
-        let needed = Span::secs((elapsed.as_secs() * runs / timed + 1).next_multiple_of(10));
-        return format!(
-            "{tried} of {all} lost responses (about {needed} more), {} found{left}",
-            counted(found, "failure")
-        );
-    }
-    format!("{}, {rate} per second, {} found{canary}{left}", counted(state.runs(), "run"), counted(found, "failure"))
+    let is_blind = state.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0);
+    format!("{start}; {rate} runs per second{}", if is_blind { ", canary not found yet" } else { "" })
 }
 
 /// Returns a test for the whole hunt, with its report, and one for each unexpected violation.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use shaketable_reports::counted;
+use shaketable_reports::{ListProgress, counted};
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_verdicts::trials::State;
@@ -10,6 +10,7 @@ use shaketable_verdicts::trials::State;
 use super::sources::list_runs;
 use super::state::Lane;
 use crate::runtime::races;
+use crate::runtime::requests::RequestSite;
 use crate::scenario::Scenario;
 use crate::sweep::shards::Shard;
 
@@ -47,7 +48,62 @@ fn shown(seconds: u64) -> String {
     if seconds < 120 { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) }
 }
 
+/// Counts the states of a list's entries.
+fn list_of(name: &'static str, states: &[State], suspects: Vec<String>) -> ListProgress {
+    let count = |wanted: &[State]| states.iter().filter(|state| wanted.contains(state)).count();
+    let is_tried = |state: &&State| **state == State::Suspected || !(state.is_open() || **state == State::Skipped);
+    ListProgress {
+        name,
+        all: states.len(),
+        tried: states.iter().filter(is_tried).count(),
+        // A suspect needs no run of its own if a similar trial has failed.
+        failed: count(&[State::Failed, State::Suspected]) - suspects.len(),
+        to_review: count(&[State::Unclear, State::NeedsCase, State::ToReview]),
+        inconclusive: count(&[State::Undecided, State::Flaky]),
+        untested: count(&[State::Unchecked]),
+        suspects,
+    }
+}
+
+fn named_list(name: &'static str, noun: &str, results: &[(String, State)]) -> ListProgress {
+    let suspects = results.iter().filter(|(_, state)| *state == State::Suspected);
+    let suspects = suspects.map(|(label, _)| format!("the {noun} `{label}`")).collect();
+    list_of(name, &Vec::from_iter(results.iter().map(|(_, state)| *state)), suspects)
+}
+
+fn describe_site(site: &RequestSite) -> String {
+    let test = match site.after_test.as_deref() {
+        None => String::new(),
+        Some("") => " in the first test".to_owned(),
+        Some(previous) => format!(" in the test after `{previous}`"),
+    };
+    format!("the lost response to `{}`{test}", site.shape.kind)
+}
+
 impl Lane {
+    /// Returns the progress through each list that the scenario has.
+    pub(crate) fn lists(&self, scenario: &Scenario) -> Vec<ListProgress> {
+        let mut sites = named_list("crash sites", "crash site", &Vec::from_iter(self.sites.results(scenario)));
+        sites.tried = sites.tried.max(self.sites.tried_sites());
+        sites.all = sites.all.saturating_add(self.sites.summary(scenario).map_or(0, |summary| summary.omitted));
+        let mut lists = vec![
+            list_of("concurrent requests", &self.races.states(), Vec::new()),
+            list_of("lost responses", &self.requests.states(), self.requests.suspects().map(describe_site).collect()),
+            named_list("fault patterns", "pattern", &Vec::from_iter(self.patterns.results(scenario))),
+            sites,
+        ];
+        lists.retain(|list| list.all > 0);
+        lists.iter_mut().flat_map(|list| &mut list.suspects).for_each(|name| scenario.runtime.mask(name));
+        lists
+    }
+
+    /// Returns about how many runs a shard needs to finish its lists.
+    pub(crate) fn remaining_runs(&self, shard: Shard) -> u64 {
+        let list = self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard);
+        let requests = if self.requests.has_pending(shard) { self.requests.remaining_runs() } else { 0 };
+        list_runs(list) + requests + self.races.pending(shard).count() as u64
+    }
+
     /// Adds the remarks on the list. `run_time` is the mean wall time of a run, if it is known.
     pub(crate) fn add_progress(
         &self,
@@ -76,8 +132,7 @@ impl Lane {
             add(RemarkClass::Gap, "masked-data", &format!("races in {what}"), &format!("these are {names}"));
         }
         let races = self.races.pending(shard).count() as u64;
-        let requests = if self.requests.has_pending(shard) { self.requests.remaining_runs() } else { 0 };
-        let runs = list_runs(list) + requests + races;
+        let runs = self.remaining_runs(shard);
         if runs > 0 {
             let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
             let time =

@@ -110,13 +110,30 @@ pub(super) struct Record {
     pub(super) state: State,
 }
 
+impl Record {
+    /// Says why this build does not reproduce the stored runs.
+    fn difference(&self, identity: &Identity, build: Build<'_>) -> String {
+        if self.hunt.tool != identity.tool {
+            return format!("the simulator has changed from version {} to {}", self.hunt.tool, identity.tool);
+        }
+        let has_inputs = self.state.lanes.iter().any(|lane| !lane.system.is_empty());
+        let suspects = match self.state.changes(build.scenarios) {
+            Some(changes) => return format!("the tested system has changed ({changes})"),
+            None if has_inputs => "no file that it read has changed, but the simulator or the host may have",
+            None => "the code of the simulator or of the tested system has changed",
+        };
+        format!("a repeated run has other events than before ({suspects})")
+    }
+}
+
 /// What is known of a hunt before it starts.
 #[derive(PartialEq, Debug)]
 pub(crate) enum Earlier {
     /// Nothing: this is the first start.
     Nothing,
-    /// Only the state of another build, which says nothing about this one.
-    OtherBuild,
+    /// Only the state of another build, which says nothing about this one. The text says how the
+    /// builds differ.
+    OtherBuild(String),
     /// The state of the last start.
     So(State),
 }
@@ -184,7 +201,10 @@ impl Store {
             other => {
                 let base = from.unwrap_or_else(fresh);
                 identity.probes = build.probes(base);
-                (base, if other.is_some() { Earlier::OtherBuild } else { Earlier::Nothing })
+                (
+                    base,
+                    other.map_or(Earlier::Nothing, |record| Earlier::OtherBuild(record.difference(&identity, build))),
+                )
             }
         };
         let part = identity.shard().unwrap_or(Shard::WHOLE);

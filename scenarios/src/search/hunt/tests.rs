@@ -65,7 +65,7 @@ fn open(folder: &Path, scenarios: &[Scenario], fresh: u64) -> Result<(Store, Ear
 fn so_far(earlier: Earlier) -> Option<State> {
     match earlier {
         Earlier::So(state) => Some(state),
-        Earlier::Nothing | Earlier::OtherBuild => None,
+        Earlier::Nothing | Earlier::OtherBuild(_) => None,
     }
 }
 
@@ -287,7 +287,7 @@ fn another_build_begins_anew_and_judges_what_is_there_again() {
     assert_eq!(record.hunt.name(), Identity::new(&scenarios, "file").name(), "it looks into the same folder");
     fs::write(path, store::write(&record)).unwrap();
     let (store, earlier) = open(&folder.0, &scenarios, 7).unwrap();
-    assert_eq!((store.base, earlier), (7, Earlier::OtherBuild));
+    assert!(store.base == 7 && matches!(earlier, Earlier::OtherBuild(why) if why.contains("has other events")));
     // Pretend that this build runs the first case differently.
     let case = folder.0.join(match &found.finds[1].kept.evidence {
         Evidence::Case(name) => name,

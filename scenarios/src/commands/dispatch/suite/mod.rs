@@ -82,6 +82,10 @@ pub(crate) struct TestArgs {
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
+    /// Print the full report, with all properties, counts and remarks
+    #[arg(long, overrides_with = "details")]
+    details: bool,
+
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     format: Format,
@@ -191,6 +195,7 @@ impl TestArgs {
             junit,
             compose,
             baseline: Baseline { known },
+            details: self.details,
             is_test: true,
             ..defaults
         }))

@@ -1,0 +1,212 @@
+//! The end of a hunt's short report: one table of what was tried, the gaps, and the result.
+
+use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
+use shaketable_sim::time::Span;
+
+use super::finding::WIDTH;
+use super::{is_to_review, sentence, unusable_runs};
+use crate::program::line_width;
+use crate::results::evidence::{Evidence, NO_EFFECTIVE_FAULT, UNFINISHED_LIST};
+use crate::results::exit::Exit;
+use crate::results::hunt::{Hunted, HuntedScenario};
+use crate::results::hunt_details::{HuntDetails, ListProgress};
+use crate::text::cells::{faint, labelled, plain};
+use crate::text::columns::wrap;
+use crate::text::report_block::Block;
+use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table, visible};
+
+/// More scenarios than this are counted by their protocols.
+const MAX_SCENARIOS: usize = 6;
+
+/// The most suspects, and the most known failures, that are named.
+const MAX_NAMED: usize = 3;
+
+/// The most lines of a program's output that explain an inconclusive run.
+const MAX_QUOTED: usize = 4;
+
+/// The gaps that nearly every hunt has. Any other kind may change a decision, so it is shown.
+const ROUTINE_GAPS: [&str; 2] = ["longer-outages", "masked-data"];
+
+/// Returns the text that follows the findings. `pages` are those that no finding has named.
+pub fn hunt_closing_text(hunted: &Hunted, details: &HuntDetails, pages: &[&str], style: Style) -> String {
+    let mut parts = vec![String::new()];
+    // Many scenarios often have the same problem, and the table counts the runs of all.
+    let first = |has_problem: fn(&&HuntedScenario) -> bool| hunted.grounds.iter().find(has_problem);
+    let mut troubled = Vec::from_iter(first(|it| it.wavering.is_some()));
+    troubled.extend(first(|it| it.inconclusive.is_some()));
+    troubled.extend(first(|it| it.exceeded.is_some() && it.lacks_evidence()));
+    for scenario in hunted.grounds.iter().filter(|scenario| troubled.contains(scenario)) {
+        let mut scenario = scenario.clone();
+        scenario.inconclusive.iter_mut().for_each(|notice| notice.why = shortened(&notice.why));
+        parts.extend(unusable_runs(&scenario, style).into_iter().map(Block::text));
+    }
+    parts.push(counts(hunted, details, style));
+
+    let line = |(tint, label, text): Note| labelled(tint, label, &visible(&text), style);
+    let mut notes = String::from_iter(remarks(hunted, details).into_iter().chain(others(hunted, details)).map(line));
+    match pages {
+        [] => {}
+        [page] => notes += &format!("{}      {page}\n", style.paint(Tint::Faint, "diagram")),
+        _ => notes += &format!("{}     {}/*.html\n", style.paint(Tint::Faint, "diagrams"), hunted.folder),
+    }
+    parts.extend((!notes.is_empty()).then_some(notes));
+    let next = style.paint(Tint::Faint, &wrap(&next_step(hunted, details), line_width(WIDTH)).join("\n"));
+    parts.push(format!("{next}\n{}\n", result(hunted, details, style)));
+    parts.join("\n")
+}
+
+/// Keeps the statements of a reason, and the end of the indented output that it quotes.
+fn shortened(reason: &str) -> String {
+    let lines = || reason.lines().filter(|line| line.contains(char::is_alphanumeric));
+    let omitted = lines().filter(|line| line.starts_with(' ')).count().saturating_sub(MAX_QUOTED);
+    let mut quoted = 0;
+    let kept = lines().filter_map(|line| {
+        quoted += usize::from(line.starts_with(' '));
+        if line.starts_with(' ') && quoted <= omitted { (quoted == omitted).then_some("  …") } else { Some(line) }
+    });
+    Vec::from_iter(kept).join("\n")
+}
+
+fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
+    let row = |name: &str, tried: String, failed: u64, others: &[(u64, &str)]| {
+        let others = others.iter().filter(|(count, _)| *count > 0);
+        let others = Vec::from_iter(others.map(|(count, label)| format!("{} {label}", grouped(*count))));
+        let failed = Cell { text: grouped(failed), tint: if failed > 0 { Tint::Bad } else { Tint::None } };
+        vec![plain(visible(name)), plain(tried), failed, Cell { text: others.join(", "), tint: Tint::Doubtful }]
+    };
+    let mut rows = vec![Vec::from(["", "tried", "failed", ""].map(|text| faint(text.to_owned())))];
+    for lists in groups(&details.lists, |list| list.name) {
+        let sum = |count: fn(&ListProgress) -> usize| lists.iter().map(|list| count(list) as u64).sum::<u64>();
+        let others = [
+            (sum(|list| list.suspects.len()), "suspected"),
+            (sum(|list| list.to_review), "to review"),
+            (sum(|list| list.inconclusive), "inconclusive"),
+            (sum(|list| list.untested), "not tested"),
+        ];
+        let tried = format!("{} of {}", grouped(sum(|list| list.tried)), grouped(sum(|list| list.all)));
+        rows.push(row(lists[0].name, tried, sum(|list| list.failed), &others));
+    }
+    let name = |scenario: &HuntedScenario| match hunted.grounds.len() {
+        1 if !details.lists.is_empty() => "in all".to_owned(),
+        ..=MAX_SCENARIOS => scenario.name.clone(),
+        _ => scenario.protocol.split('/').next().unwrap_or_default().to_owned(),
+    };
+    for scenarios in groups(&hunted.grounds, name) {
+        let sum = |count: fn(&HuntedScenario) -> u64| scenarios.iter().map(|scenario| count(scenario)).sum::<u64>();
+        let others = [
+            (sum(|it| it.wavering.as_ref().map_or(0, |runs| runs.seeds)), "nondeterministic"),
+            (sum(|it| it.inconclusive.as_ref().map_or(0, |runs| runs.seeds)), "inconclusive"),
+            (sum(|it| it.exceeded.as_ref().map_or(0, |runs| runs.seeds)), "beyond the fault model"),
+        ];
+        let size = if scenarios.len() > 1 { format!(" ({} scenarios)", scenarios.len()) } else { String::new() };
+        rows.push(row(&(name(scenarios[0]) + &size), counted(sum(|it| it.runs), "run"), sum(|it| it.finding), &others));
+    }
+    table(&rows, style)
+}
+
+/// Groups the items with equal keys, in the order in which those first occur.
+fn groups<T, K: PartialEq>(items: &[T], key: impl Fn(&T) -> K) -> Vec<Vec<&T>> {
+    let mut groups: Vec<Vec<&T>> = Vec::new();
+    for item in items {
+        match groups.iter_mut().find(|group| key(group[0]) == key(item)) {
+            Some(group) => group.push(item),
+            None => groups.push(vec![item]),
+        }
+    }
+    groups
+}
+
+/// A tint, a label and a text.
+type Note = (Tint, &'static str, String);
+
+/// Returns the first remark of each kind that may change a decision.
+fn remarks(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
+    let mut all: Vec<((String, bool), Note)> = Vec::new();
+    for scenario @ HuntedScenario { name, coverage, .. } in &hunted.grounds {
+        let place = if hunted.grounds.len() > 1 { format!("in {name}: ") } else { String::new() };
+        for Remark { class, kind, reason, remedy } in Evidence(coverage).remarks() {
+            let (tint, label, text) = match class {
+                RemarkClass::Checked if kind == "suite" => (Tint::Faint, "suite", reason),
+                RemarkClass::Checked => continue,
+                // Its reason repeats a finding.
+                RemarkClass::Setup => (Tint::Doubtful, class.name(), format!("a run fails without faults; {remedy}")),
+                _ if remedy.is_empty() => (Tint::Doubtful, class.name(), reason),
+                _ => (Tint::Doubtful, class.name(), format!("{reason}; {remedy}")),
+            };
+            all.push(((kind, false), (tint, label, format!("{place}{text}"))));
+        }
+        let is_usual = |counter: EvidenceCounter| counter.get(coverage) > EvidenceCounter::Passed.get(coverage) / 2;
+        for gap in Evidence(coverage).gaps() {
+            let is_shown = match gap.kind.as_str() {
+                // It describes only the passing runs.
+                NO_EFFECTIVE_FAULT if scenario.finding > 0 => false,
+                _ if gap.prevents_pass => true,
+                UNFINISHED_LIST => details.shortfall().is_none(),
+                // Generated faults always leave some runs without service.
+                "incomplete-workload" => !is_usual(EvidenceCounter::WorkloadCompleted),
+                kind => !ROUTINE_GAPS.contains(&kind),
+            };
+            let note = (Tint::Doubtful, "not tested", format!("{place}{}", gap.text()));
+            all.extend(is_shown.then_some(((gap.kind, gap.prevents_pass), note)));
+        }
+    }
+    let similar = groups(&all, |(kind, _)| kind.clone()).into_iter();
+    similar.flat_map(|group| first_of(group.into_iter().map(|(_, note)| note.clone()).collect(), 1)).collect()
+}
+
+/// Keeps the first notes, and counts the rest.
+fn first_of(mut notes: Vec<Note>, most: usize) -> Vec<Note> {
+    if let more @ 1.. = notes.len().saturating_sub(most) {
+        notes.truncate(most);
+        notes[most - 1].2 += &format!(" (and {more} more)");
+    }
+    notes
+}
+
+/// Returns the notes on suspects, on failures that do not count, and on missed canaries.
+fn others(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
+    let suspects = details.lists.iter().flat_map(|list| &list.suspects);
+    let mut notes = first_of(suspects.map(|name| (Tint::Doubtful, "suspected", name.clone())).collect(), MAX_NAMED);
+    let expected = hunted.findings(&details.findings).filter(|(finding, _)| finding.expected && !is_to_review(finding));
+    let expected = expected.map(|(finding, details)| {
+        let name = if details.cause.is_empty() { &finding.signature } else { &details.cause };
+        match &details.known {
+            Some(path) => (Tint::Doubtful, "known", format!("{name}; listed in {path}")),
+            None => (Tint::Good, "expected", format!("{name}, in {}", finding.protocol)),
+        }
+    });
+    notes.extend(first_of(expected.collect(), MAX_NAMED));
+    for canary in hunted.shown_canaries().filter(|canary| canary.found.is_none() && canary.runs > 0) {
+        let text = format!("no planted bug of {} was caught, so similar bugs may have been missed", canary.protocol);
+        notes.push((Tint::Bad, "canary", text));
+    }
+    notes
+}
+
+fn next_step(hunted: &Hunted, details: &HuntDetails) -> String {
+    let rest = match (details.remaining_runs, details.remaining_time) {
+        (0, _) if hunted.interrupted => "The same command resumes the hunt. ".to_owned(),
+        (0, _) => String::new(),
+        (runs, None) => format!("Resume the hunt for about {}. ", counted(runs, "more run")),
+        (runs, Some(time)) => {
+            let seconds = time.as_nanos() / 1_000_000_000 + 1;
+            let time = long_span(Span::secs(seconds.next_multiple_of(if seconds < 60 { 10 } else { 60 })));
+            format!("Resume the hunt for about {} ({time}). ", counted(runs, "more run"))
+        }
+    };
+    format!("{rest}`--details` shows more.")
+}
+
+/// Returns the last line. It is never wrapped, because scripts and people read it alone.
+fn result(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
+    let (tint, found) = sentence(hunted);
+    let (tint, prefix) = match hunted.exit() {
+        Exit::Nondeterministic => (Tint::Bad, "nondeterministic: "),
+        Exit::Inconclusive => (Tint::Doubtful, "inconclusive: "),
+        Exit::NothingTested if tint == Tint::Good => (Tint::Doubtful, "nothing tested: "),
+        _ if tint == Tint::Good && details.shortfall().is_some() => (Tint::Doubtful, ""),
+        _ => (tint, ""),
+    };
+    let shortfall = details.shortfall().map_or(String::new(), |text| format!("; {text}"));
+    style.paint(tint, &format!("{prefix}{found} in {}{shortfall}", counted(hunted.runs(), "run")))
+}

@@ -1,0 +1,133 @@
+//! Prints each finding of a hunt once, as early as its description is likely to last.
+
+use std::path::{Path, PathBuf};
+
+use shaketable_reports::{HuntDetails, Hunted, Synopsis, hunt_closing_text, new_finding_text, visible};
+use shaketable_sim::protocol::internal::TO_REVIEW;
+use shaketable_sim::rng::Seed;
+
+use super::Output;
+use super::results::{details, prey};
+use crate::cli::Format;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
+use crate::output::terminal::{print, stderr_style, stdout_style, tell};
+use crate::scenario::Strategy;
+use crate::scenario::files::read;
+use crate::search::hunt::{Evidence, Find, State};
+use crate::trace::traced_run::record_for_page;
+
+/// The finding of a Rust protocol waits for this many runs. They take a few seconds, and usually
+/// replace its case by a much shorter one.
+const SETTLING_RUNS: u64 = 1_000;
+
+pub(super) struct Announcer<'a> {
+    output: &'a Output<'a>,
+    folder: &'a Path,
+    strategy: Strategy,
+    /// The findings of Rust protocols, each with the number of runs that it still waits for.
+    waiting: Vec<(Find, u64)>,
+    /// The findings on stdout, as they were then.
+    printed: Vec<Find>,
+}
+
+fn is_of_programs(find: &Find) -> bool {
+    find.kept.faults.is_some()
+}
+
+impl<'a> Announcer<'a> {
+    pub(super) fn new(output: &'a Output<'a>, folder: &'a Path, strategy: Strategy) -> Announcer<'a> {
+        Announcer { output, folder, strategy, waiting: Vec::new(), printed: Vec::new() }
+    }
+
+    pub(super) fn on_finding(&mut self, find: &Find) {
+        let Announcer { output, folder, strategy, .. } = *self;
+        if output.details || output.format == Format::Json {
+            let (finding, details) = (prey(find, folder, strategy, None), details(find, folder, strategy, None));
+            tell(&format!("{}\n", new_finding_text(&finding, &details, stderr_style(output.look.color))));
+        } else if is_of_programs(find) {
+            self.print(find);
+        } else {
+            self.waiting.push((find.clone(), SETTLING_RUNS));
+        }
+    }
+
+    pub(super) fn on_run(&mut self, state: &State) {
+        self.waiting.iter_mut().for_each(|(_, runs)| *runs -= 1);
+        for (first, _) in Vec::from_iter(self.waiting.extract_if(.., |(_, runs)| *runs == 0)) {
+            state.finds.iter().filter(|find| find.key() == first.key()).for_each(|find| self.print(find));
+        }
+    }
+
+    fn print(&mut self, find: &Find) {
+        let finding = prey(find, self.folder, self.strategy, None);
+        // After an error, the final report tries again, and returns it.
+        if print(&self.synopsis(find).text(&finding, stdout_style(self.output.look.color))).is_ok() {
+            // A withdrawn finding can return.
+            self.printed.retain(|old| !is_same_case(old, find));
+            self.printed.push(find.clone());
+        }
+    }
+
+    /// A hunt stores no description of a protocol's failure, because its run is cheap to repeat.
+    fn synopsis(&self, find: &Find) -> Synopsis {
+        if is_of_programs(find) {
+            return Synopsis::of_programs(&details(find, self.folder, self.strategy, None));
+        }
+        let (path, strategy) = match &find.kept.evidence {
+            Evidence::Case(name) => (self.folder.join(name), Strategy::File),
+            Evidence::Seed(scenario) => (PathBuf::from(scenario), self.strategy),
+        };
+        let tables = &self.output.tables;
+        let traced = read(&path, tables, false).and_then(|scenario| scenario.by(strategy)).ok().and_then(|scenario| {
+            record_for_page(Runner::UNLIMITED, Subject::own(&scenario), Seed(find.kept.seed), tables).ok()
+        });
+        traced.and_then(|run| Synopsis::of_run(&run.recording, &run.annotations)).unwrap_or_default()
+    }
+
+    /// Returns the rest of the short report: the other findings, the changes to the printed ones,
+    /// and the closing lines.
+    pub(super) fn finish(mut self, state: &State, done: &Hunted, details: &HuntDetails) -> String {
+        let (style, mut text, mut pages) = (stdout_style(self.output.look.color), String::new(), Vec::new());
+        let findings = state.finds.iter().zip(&done.prey);
+        for (find, finding) in findings.filter(|(_, finding)| !finding.expected || finding.signature == TO_REVIEW) {
+            let Some(old) = self.take_printed(find, state) else {
+                text += &self.synopsis(find).text(finding, style);
+                continue;
+            };
+            let count = |find: &Find| find.kept.faults.as_ref().map(|faults| faults.remaining.len());
+            let change = match (is_same_case(&old, find), count(&old) == count(find)) {
+                (true, true) => {
+                    pages.extend(finding.page.as_deref());
+                    continue;
+                }
+                (true, false) => "now has fewer faults",
+                (false, _) => "was replaced by a simpler case",
+            };
+            text += &self.synopsis(find).update_text(&format!("{} {change}", case_name(&old)), finding, style);
+        }
+        for old in &self.printed {
+            text += &format!("\nUPDATE  {} no longer counts as a separate failure\n", case_name(old));
+        }
+        text + &hunt_closing_text(done, details, &pages, style)
+    }
+
+    /// Removes the earlier form of a finding. Several findings of programs can have the same key.
+    fn take_printed(&mut self, find: &Find, state: &State) -> Option<Find> {
+        let is_replaced = |old: &Find| old.key() == find.key() && !state.finds.iter().any(|it| is_same_case(old, it));
+        let same = self.printed.iter().position(|old| is_same_case(old, find));
+        let index = same.or_else(|| self.printed.iter().position(is_replaced))?;
+        Some(self.printed.remove(index))
+    }
+}
+
+fn is_same_case(one: &Find, other: &Find) -> bool {
+    (one.key(), &one.kept.evidence, one.kept.seed) == (other.key(), &other.kept.evidence, other.kept.seed)
+}
+
+fn case_name(find: &Find) -> String {
+    match &find.kept.evidence {
+        Evidence::Case(name) => visible(name),
+        Evidence::Seed(_) => format!("seed {}", find.kept.seed),
+    }
+}

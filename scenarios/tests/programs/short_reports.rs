@@ -1,0 +1,113 @@
+//! The short report of `test` and `hunt`, and their heartbeat.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
+use super::project::{Project, assert_has};
+use super::suite_verdicts;
+use super::suites::{application, library};
+use crate::common::{command, file, folder, one_screen};
+
+#[track_caller]
+fn hunt(project: &Project, scenario: &str, options: &str, code: i32) -> String {
+    file(&project.0, "s.toml", scenario);
+    one_screen(&project.0, &format!("hunt s.toml --from=0 --out=out {options}"), code)
+}
+
+#[test]
+fn a_suspect_is_named_and_its_finding_appears_once() {
+    let project = Project::new("suite", "short-finding");
+    let suspected = hunt(&project, &library("resends"), "--runs=2", 3);
+    assert_has(&suspected, &["suspected the lost response to `INCR` in the test after `stores a value`"]);
+    let report = hunt(&project, &library("resends"), "--runs=9 --fail-fast --quiet", 1);
+    assert_has(&report, &["FAILED the test `counts once` fails when", "expected 1, got 2", "sent again INCR n 0"]);
+    assert_eq!(report.matches("FAILED").count(), 1, "{report}");
+}
+
+#[test]
+fn an_unfinished_list_passes_but_says_so_last() {
+    let (project, scenario) = (Project::new("suite", "short-unfinished"), library("has-broken-test"));
+    let report = hunt(&project, &scenario, "--runs=2", 0);
+    assert!(report.ends_with(" of 4 lost responses tried\n") && !report.contains("held"), "{report}");
+    assert_has(&report, &["nothing found in 2 runs; only", "not tested the test `is broken` fails without faults"]);
+    let full = project.expect(&["hunt", "s.toml", "--out=out", "--runs=2"], 0);
+    assert!(full.contains("\nunfinished ") && !full.contains("held"), "{full}");
+    assert!(hunt(&project, &scenario, "--runs=9", 0).ends_with("\nnothing found in 4 runs\n"));
+}
+
+#[test]
+fn the_long_output_of_a_broken_suite_does_not_hide_its_reason() {
+    let project = suite_verdicts::project("short-broken", &[]);
+    file(&project.0, "tests.sh", "seq 99; echo no such module; exit 1");
+    let report = hunt(&project, &suite_verdicts::without("patterns"), "--runs=1", 3);
+    assert_has(&report, &["it fails without faults", "no such module", "inconclusive: no verdict in 1 run"]);
+}
+
+const SERVICE: &str = "protocol = 'program'\nduration = '10s'\n[program]\ndiscovery.enabled = false\n\
+    groups.api = { role = 'service', command = 'sh api.sh' }\n";
+const KILL: &str = "[[fault]]\nkill = { node = 'api', at = '1s', for = '100ms' }\n";
+
+#[test]
+fn a_failed_test_shows_the_new_error_of_its_service() {
+    let project = Project(folder("programs-short-error"));
+    let script = "test -e /data/old && echo cache not available; : >/data/old; echo cannot tune; exec sleep 99";
+    file(&project.0, "api.sh", script);
+    let scenario = format!("{SERVICE}test.after = 'false'\n{KILL}");
+    let report = project.expect(&["replay", &file(&project.0, "s.toml", &scenario), "--seed=0"], 1);
+    let lead = report.split("\n\n").next().unwrap_or_default();
+    assert!(lead.contains("api logs: cache not available") && !lead.contains("cannot tune"), "{report}");
+}
+
+#[test]
+fn an_exit_is_announced_with_its_fault_and_the_error_before_a_long_stack() {
+    let project = Project(folder("programs-short-exit"));
+    let crash = "echo Error: stale lock; yes '    at load' | head -20; echo Node.js v20; exit 1";
+    file(&project.0, "api.sh", &format!("test -e /data/old && {{ {crash}; }}; : >/data/old; exec sleep 99"));
+    let report = hunt(&project, &format!("{SERVICE}{KILL}"), "--strategy=file --runs=1", 1);
+    assert_has(&report, &["FAILED api exited with code 1", "fault kill api at 1s for 100ms", "log Error: stale lock"]);
+    assert_eq!(report.matches(" replay out/").count(), 1, "{report}");
+}
+
+#[test]
+fn a_simplified_case_corrects_its_announcement() {
+    let project = Project(folder("programs-short-update"));
+    file(&project.0, "api.sh", "test -e /data/old && exit 1; : >/data/old; exec sleep 99");
+    let pause = "[[fault]]\npause = { node = 'api', at = '100ms', for = '100ms' }\n";
+    let report = hunt(&project, &format!("{SERVICE}{pause}{KILL}"), "--strategy=file --runs=20", 1);
+    let (first, update) = report.split_once("UPDATE").unwrap_or_else(|| panic!("{report}"));
+    assert!(first.contains("pause api") && update.contains("kill api") && !update.contains("pause"), "{report}");
+}
+
+#[test]
+fn an_application_without_postgresql_is_not_told_about_races() {
+    let report = hunt(&Project::new("suite", "short-races"), &application("", ""), "--runs=1", 4);
+    assert!(!report.contains("concurrent") && report.contains("planned faults tried"), "{report}");
+}
+
+#[test]
+fn a_suite_without_tests_is_told_about_its_filter_and_a_restart_names_the_change() {
+    let project = suite_verdicts::project("short-filter", &["echo no tests to run"]);
+    let scenario = suite_verdicts::without("patterns");
+    assert_has(&hunt(&project, &scenario, "--runs=1", 4), &["its filter select"]);
+    suite_verdicts::write_tests(&project, &["echo still none"]);
+    assert_has(&hunt(&project, &scenario, "--runs=1", 4), &["the tested system has changed (", "tests.sh"]);
+}
+
+/// Each command waits for its input, which is a step that reports no progress of its own.
+#[test]
+fn a_silent_step_has_a_heartbeat_without_a_terminal() {
+    let directory = folder("programs-heartbeat");
+    let start = |line: &str| {
+        let mut program = Command::new(command(&[]).get_program());
+        program.args(line.split(' ')).current_dir(&directory).env_remove("SHAKETABLE_PROGRESS");
+        program.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs")
+    };
+    for mut child in ["hunt /dev/stdin --runs=1", "regress add /dev/stdin", "inspect --boot /dev/stdin"].map(start) {
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let stderr = BufReader::new(child.stderr.take().expect("a pipe"));
+        std::thread::spawn(move || sender.send(stderr.lines().next()));
+        let line = receiver.recv_timeout(std::time::Duration::from_secs(90));
+        child.wait().expect("it ends with its input");
+        assert!(matches!(&line, Ok(Some(Ok(line))) if line.starts_with('[')), "{line:?}");
+    }
+}
