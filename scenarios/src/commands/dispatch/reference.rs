@@ -19,7 +19,14 @@ const PAGES: &[(&str, &str)] = &[
     ("workloads", "Workloads"),
     ("checks", "Checks, levels and models"),
     ("results", "Results"),
+    ("reports", "Contents of reports"),
+    ("limits", "Limits"),
+    ("search", "The search for bugs in protocols"),
     ("program-keys", "Scenario keys for programs"),
+    ("program-search", "The search for bugs in programs"),
+    ("test-commands", "Test commands and suites"),
+    ("compose", "Compose keys and images"),
+    ("linux", "Differences from Linux"),
     (SYSTEM_CALLS, "System calls"),
 ];
 

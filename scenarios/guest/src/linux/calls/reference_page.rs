@@ -8,9 +8,9 @@ use syscalls::Sysno;
 use super::table::entry::{Action, Entry};
 use super::table::{FAMILIES, entries, is_forbidden_in_containers};
 
-const PAGE: &str = "docs/reference/system-calls.md";
+const PAGE: &str = "docs/reference/generated/system-calls.md";
 const PROFILE: &str = "docs/examples/seccomp.json";
-const RENEW: &str = "RENEW_PAGE=1 cargo test -p shaketable-guest --lib reference_page";
+const RENEW: &str = "make reference";
 
 const INTRODUCTION: &str = "\
 This page lists the system calls of Linux on x86-64, with their support for [programs](../../guides/first-program.md).

@@ -11,8 +11,20 @@
 //! declaration adds paragraphs to that declaration.
 
 /// Each file with its page in the generated reference. A file without a page only adds paragraphs.
-const FILES: &[(Option<&str>, &str)] =
-    &[(Some("results"), include_str!("results.txt")), (Some("results"), include_str!("../reported.txt"))];
+const FILES: &[(Option<&str>, &str)] = &[
+    (Some("results"), include_str!("results.txt")),
+    (Some("results"), include_str!("../reported.txt")),
+    (Some("reports"), include_str!("reports.txt")),
+    (Some("limits"), include_str!("limits.txt")),
+    (Some("limits"), include_str!("program-limits.txt")),
+    (Some("search"), include_str!("search.txt")),
+    (Some("program-search"), include_str!("program-search.txt")),
+    (Some("test-commands"), include_str!("test-commands.txt")),
+    (Some("compose"), include_str!("compose.txt")),
+    (Some("linux"), include_str!("linux.txt")),
+    (None, include_str!("details.txt")),
+    (None, include_str!("program-details.txt")),
+];
 
 pub(super) struct Entry {
     pub(super) page: Option<&'static str>,
