@@ -215,7 +215,7 @@ pub(crate) static PARAMS: &[Param] = &[
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
     optional(
         "execution-model",
-        Shape::Count(2, 5),
+        Shape::Count(2, 6),
         "the version of the execution model; by default the latest, or the one that a saved case was found with",
     ),
 ];
