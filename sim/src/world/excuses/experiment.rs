@@ -165,7 +165,9 @@ impl Core<'_> {
         // For these programs, the run without clock faults only explains a violation.
         let tolerates_clocks = self.hosting().is_some_and(|hosting| !hosting.relies_on_clock);
         let is_excessive = |name| DISK_LOSSES.contains(&name) || (CLOCK_FAULTS.contains(&name) && !tolerates_clocks);
-        plan.faults.iter().any(|fault| fault.permanent || is_excessive(fault.kind.name) || custom(fault))
+        // A suite's fault is permanent only to wait for its request, and rarely excuses a failure.
+        let lasts = |fault: &PlannedFault| fault.permanent && fault.args.get("after-test").is_none();
+        plan.faults.iter().any(|fault| lasts(fault) || is_excessive(fault.kind.name) || custom(fault))
             || (excludes_membership_changes(&self.traits, self.model)
                 && plan.faults.iter().any(|fault| fault.kind.name == RECONFIGURE))
             || self.traits.clock_bound.is_some_and(|bound| plan.clock.drift > bound)
