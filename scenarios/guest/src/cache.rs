@@ -9,6 +9,7 @@ use std::time::Duration;
 
 static BUDGET: AtomicU64 = AtomicU64::new(0);
 static RESTORES: AtomicU64 = AtomicU64::new(0);
+static STARTS: AtomicU64 = AtomicU64::new(0);
 static BRANCHES: AtomicU64 = AtomicU64::new(0);
 static RESTORED_BRANCHES: AtomicU64 = AtomicU64::new(0);
 static RESTORE_MICROS: AtomicU64 = AtomicU64::new(0);
@@ -47,6 +48,12 @@ pub fn take_notes() -> Vec<String> {
 /// Returns the number of snapshots that this process has restored.
 pub fn restores() -> u64 {
     RESTORES.load(Relaxed)
+}
+
+/// Returns how often machines have started their program. A start that a snapshot or a recording
+/// has replaced does not count.
+pub fn starts() -> u64 {
+    STARTS.load(Relaxed)
 }
 
 /// Returns how many machines have begun a branch from a snapshot of its start, and how many have
@@ -88,6 +95,10 @@ pub(crate) fn is_enabled() -> bool {
 pub(crate) fn count_branch(is_restored: bool) {
     BRANCHES.fetch_add(1, Relaxed);
     RESTORED_BRANCHES.fetch_add(is_restored.into(), Relaxed);
+}
+
+pub(crate) fn count_start() {
+    STARTS.fetch_add(1, Relaxed);
 }
 
 pub(crate) fn count_use() {

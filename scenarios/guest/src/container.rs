@@ -226,8 +226,7 @@ pub enum Content {
 
 impl Config {
     /// Returns whether the machine shares volumes or its network namespace with others.
-    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
-    pub(crate) fn is_shared(&self) -> bool {
+    pub fn is_shared(&self) -> bool {
         let is_shared = |mount: &Mount| matches!(mount.source, Source::Volume(Volume { is_shared: true, .. }));
         self.network.namespace_owner.is_some() || self.container.mounts.iter().any(is_shared)
     }

@@ -309,6 +309,10 @@ pub trait Machine {
     /// afterwards. It has no effect on the run.
     fn mark_prepared(&mut self) {}
 
+    /// Tells the [`cache`] that the start-up of a later run may make the same calls up to here.
+    /// That run's first snapshot replaces this one. It has no effect on the run.
+    fn mark_booted(&mut self) {}
+
     /// Ends the start-up with a [`branch`](Machine::branch).
     fn reseed(&mut self, rng: Stream);
 

@@ -57,6 +57,8 @@ struct Recording {
     steps: Vec<Step>,
     /// Each with the number of steps before it, in ascending order.
     snapshots: Vec<(usize, Saved, Reservation)>,
+    /// Whether all snapshots are guesses at the end of a start-up. They serve until a run has one.
+    is_provisional: bool,
     /// A snapshot is lost if its restore fails, or if a guest could notice it.
     backoff: Backoff,
     early_attempts: EarlyAttempts,
@@ -101,9 +103,13 @@ impl Recording {
                     cache::count_restore();
                     return Ok(count);
                 }
-                Err(cause) => self.cluster.note(&cause.0),
+                // The cause may precede the end of the start-up, and so not affect its snapshot.
+                Err(_) if self.is_provisional => {}
+                Err(cause) => {
+                    self.cluster.note(&cause.0);
+                    self.backoff.on_loss();
+                }
             }
-            self.backoff.on_loss();
         }
         self.discard_cluster();
         let (mut done, len) = (0, self.steps.len());
@@ -125,22 +131,33 @@ impl Recording {
     }
 
     /// Saves the cluster, which has executed this many steps.
-    fn take_snapshot(&mut self, position: usize) {
+    fn save(&mut self, position: usize) -> Result<(), Error> {
         if !self.backoff.allows_snapshots() || self.snapshots.last().is_some_and(|(last, ..)| *last == position) {
-            return;
+            return Ok(());
         } else if self.snapshots.len() == MAX_SNAPSHOTS {
             // The first one serves the most runs, and that of a prepared suite saves the most work.
             self.snapshots.remove(if self.prepared_at == Some(self.snapshots[1].0) { 2 } else { 1 });
         }
-        match self.cluster.save() {
-            Ok(saved) => self.snapshots.extend(pool::reserve(saved.bytes).map(|room| (position, saved, room))),
+        let saved = self.cluster.save()?;
+        self.snapshots.extend(pool::reserve(saved.bytes).map(|room| (position, saved, room)));
+        Ok(())
+    }
+
+    /// Saves the cluster in place of its provisional snapshots, and reports an obstacle.
+    fn take_snapshot(&mut self, position: usize) {
+        match self.save(position) {
+            Ok(()) => {
+                if std::mem::take(&mut self.is_provisional) {
+                    self.snapshots.drain(..self.snapshots.len().saturating_sub(1));
+                }
+            }
             Err(cause) if self.snapshots.is_empty() => {
                 self.cluster.note(&cause.0);
                 if self.early_attempts == EarlyAttempts::Unneeded {
                     self.early_attempts = EarlyAttempts::Due;
                 }
             }
-            Err(cause) if self.prepared_at == Some(position) => self.cluster.note(&cause.0),
+            Err(cause) if self.is_provisional || self.prepared_at == Some(position) => self.cluster.note(&cause.0),
             // The machine still has an earlier snapshot.
             Err(_) => {}
         }
@@ -211,6 +228,14 @@ impl Player {
         if self.is_live && self.is_cached && !self.has_ended {
             self.recording.prepared_at = Some(self.recording.steps.len());
             self.recording.take_snapshot(self.recording.steps.len());
+        }
+    }
+
+    fn mark_booted(&mut self) {
+        if self.is_live && self.is_cached && !self.has_ended {
+            self.recording.is_provisional |= self.recording.snapshots.is_empty();
+            // The first run reports an obstacle that lasts until the end of its start-up.
+            let _ = self.recording.save(self.recording.steps.len());
         }
     }
 

@@ -36,6 +36,7 @@ impl Drop for Snapshots {
         if self.reports_count {
             let millis = cache::restore_time().as_millis();
             note(&format!("restored {} in {millis} ms", counted(cache::restores(), "snapshot")));
+            note(&format!("started {}", counted(cache::starts(), "program")));
             if let (restored, all @ 1..) = cache::branches() {
                 note(&format!(
                     "{restored} of {all} machines of branches started from a snapshot of their branch point"

@@ -75,6 +75,10 @@ impl Machine for Recorded {
         self.player.borrow_mut().mark_prepared();
     }
 
+    fn mark_booted(&mut self) {
+        self.player.borrow_mut().mark_booted();
+    }
+
     fn persist(&mut self) -> Result<(), Error> {
         self.call(Request::Persist).map(drop)
     }

@@ -106,7 +106,10 @@ impl Request {
             Request::Reseed(rng) => machine.reseed(Stream::clone(&rng.0)),
             Request::Branch(rng) => machine.branch(Stream::clone(&rng.0)),
             Request::SetTracking(tracking) => machine.set_tracking(*tracking),
-            Request::Spawn(command) => machine.spawn(command)?,
+            Request::Spawn(command) => {
+                crate::cache::count_start();
+                machine.spawn(command)?;
+            }
             Request::SpawnJob(command, None) => return machine.spawn_job(command).map(Response::Job),
             Request::SpawnJob(command, Some(rng)) => {
                 return machine.spawn_seeded_job(command, Stream::clone(&rng.0)).map(Response::Job);
