@@ -32,7 +32,11 @@ impl FunctionCoverage {
             return false;
         }
         #[cfg(feature = "programs")]
-        shaketable_guest::coverage::enable();
+        {
+            // The processes in the snapshot of a discovery record no coverage.
+            crate::runtime::workers::stop();
+            shaketable_guest::coverage::enable();
+        }
         succeeded(file, can_write(file))
     }
 

@@ -1,6 +1,7 @@
 //! Makes a scenario of programs ready to run: loads it, discovers the behaviour of its services,
 //! checks the host, and builds its descriptor.
 
+use std::cell::Cell;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
@@ -14,12 +15,14 @@ use shaketable_sim::time::Span;
 use super::keys::{MAELSTROM, PROGRAM};
 use super::load::{configures_clients, load, text};
 use super::machine::config::Config;
+use super::machine::snapshots;
 use super::runtime::Supervised;
 use super::spec::discovery::{Discovery, Scope};
 use super::spec::maelstrom::Options;
 use super::spec::program::Program;
 use super::startup;
 use super::workload::{descriptor, maelstrom, model_workloads, revisions, test_commands};
+use crate::runtime::workers;
 
 /// A scenario's own protocol.
 pub(crate) struct Prepared {
@@ -45,8 +48,12 @@ pub(crate) struct Needs {
 /// All mistakes in `[program]` and in the client's command, or why the host cannot run programs.
 pub(crate) fn prepare(root: &Raw, file: &Path, source: &str, needs: Needs) -> Result<Prepared, Vec<ParamError>> {
     let mut draft = load(root, file, source, needs.client)?;
+    let discovery = Cell::new(None);
     if needs.discovery {
-        draft = draft.discover(&discover);
+        draft = draft.discover(&|program, args, plan, scope| {
+            discovery.set(program.shares_discovery().then(|| plan.clone()));
+            discover(program, args, plan, scope)
+        });
     }
     let (program, args) = draft.finish()?;
     let program = Arc::new(program);
@@ -70,7 +77,7 @@ pub(crate) fn prepare(root: &Raw, file: &Path, source: &str, needs: Needs) -> Re
         |help| vec![written.unwrap_or(name).error(format!("this interface has no workload `{workload}`")).help(help)];
     let protocol = protocol(&program, workload, has_clients).map_err(unsupported)?;
     Ok(Prepared {
-        runtime: Box::leak(Box::new(Supervised::new(program))),
+        runtime: Box::leak(Box::new(Supervised::new(program, discovery.take()))),
         protocol: Box::leak(Box::new(protocol)),
         args,
         workload: workload.to_owned(),
@@ -78,8 +85,11 @@ pub(crate) fn prepare(root: &Raw, file: &Path, source: &str, needs: Needs) -> Re
 }
 
 fn discover(program: &Arc<Program>, args: &Args, plan: &Plan, scope: Scope) -> Discovery {
+    let leaves_snapshot = program.shares_discovery() && snapshots::are_enabled();
+    let (program, args, plan) = (Arc::clone(program), args.clone(), plan.clone());
     // The first real run reports why a machine cannot be simulated.
-    startup::discover(&Config::new(program, args, plan), scope).unwrap_or_default()
+    let job = move || startup::discover(&Config::new(&program, &args, &plan), scope).unwrap_or_default();
+    if leaves_snapshot { workers::run(job) } else { job() }
 }
 
 /// Returns the descriptor for a workload, or a list of the workloads that the interface has.

@@ -50,8 +50,6 @@ pub(crate) struct ControlRun {
     pub(crate) plan: Plan,
     pub(crate) args: Args,
     pub(crate) seed: Seed,
-    /// Whether its result can change the verdict, and not only explain it.
-    pub(crate) decides_verdict: bool,
 }
 
 /// The access to the control runs of one run.
@@ -156,6 +154,11 @@ pub(crate) trait Runtime: Any + Sync {
     /// Returns the size of the groups of consecutive seeds that have the same start-up.
     fn seeds_per_startup(&self, _: &Args) -> u64 {
         1
+    }
+
+    /// Returns a seed near this one whose start-up the loader has already executed, if it has.
+    fn booted_seed(&self, _: &Args, _: Seed) -> Option<Seed> {
+        None
     }
 
     fn driver(&self) -> Driver {

@@ -11,7 +11,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::sorted::Map;
 
-use super::confirmation::{self, Observed};
+use super::confirmation::{self, Observed, Start};
 use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::{Reproduction, from_seed};
 use crate::execution::run_once::Subject;
@@ -133,7 +133,7 @@ impl Cases {
             Side::Own => scenario.clone(),
             Side::Reference => without_bug(scenario),
         };
-        let text = match self.verified_text(self.render, &failing, run) {
+        let text = match self.verified_text(self.render, &failing, run, Start::Boot) {
             Ok(text) => text,
             Err(trouble) => {
                 self.troubles.push(trouble);
@@ -291,7 +291,7 @@ impl Cases {
     /// # Errors
     /// If it cannot be written, or if the file would not reproduce the run.
     pub(crate) fn save(&self, scenario: &Scenario, run: &Run<AnyService>, signature: &str) -> Result<PathBuf, String> {
-        self.save_with(self.render, scenario, run, signature, &|_, _| ())
+        self.save_with(self.render, scenario, run, signature, Start::Boot, &|_, _| ())
     }
 
     /// Like [`save`](Cases::save), but with this format. First passes the preferred file name and
@@ -302,10 +302,11 @@ impl Cases {
         scenario: &Scenario,
         run: &Run<AnyService>,
         signature: &str,
+        start: Start,
         announce: &dyn Fn(&str, &str),
     ) -> Result<PathBuf, String> {
         let name = stem(&scenario.path, Side::Own, signature, run.seed.0);
-        let text = self.verified_text(render, scenario, run)?;
+        let text = self.verified_text(render, scenario, run, start)?;
         announce(&format!("{name}.toml"), &text);
         let written = write_anew(&self.folder, &name, &text);
         let cannot = |error| format!("could not save {name} in {}: {error}", self.folder.display());
@@ -321,13 +322,14 @@ impl Cases {
         render: Render,
         scenario: &Scenario,
         run: &Run<AnyService>,
+        start: Start,
     ) -> Result<String, String> {
         let seed = run.seed;
         let differs = || {
             let path = scenario.path.display();
             format!("could not save seed {seed} of {path} as a case: the generated file does not reproduce the run")
         };
-        let observed = confirmation::observe(scenario, run, &self.tables);
+        let observed = confirmation::observe_from(start, scenario, run, &self.tables);
         let is_confirmed = observed.is_some();
         let text = render(scenario, run, observed.unwrap_or_default());
         let back = load(&scenario.path, &text, &self.tables).map_err(|wrong| {

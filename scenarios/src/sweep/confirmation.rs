@@ -1,7 +1,8 @@
 //! Confirms a run of programs with a single further execution.
 //!
 //! That executes the text of the case from the start, with a trace. It thus checks determinism,
-//! verifies the case, finds the provenance and supplies the page.
+//! verifies the case, finds the provenance and supplies the page. A hunt first executes the same
+//! text from a snapshot, so that it can announce a complete case without waiting for a boot.
 
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::safeguards::BOUNDS;
@@ -25,6 +26,14 @@ use crate::scenario::tables::Tables;
 pub(crate) struct Observed {
     pub(crate) cause: Option<String>,
     pub(crate) provenance: Option<Provenance>,
+}
+
+/// Where the execution of a case begins.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Start {
+    Boot,
+    /// This confirms nothing, so an execution from the boot must follow.
+    Snapshot,
 }
 
 /// Returns the signature of a failure that is confirmed only if it is reported. Whether it is
@@ -58,7 +67,7 @@ pub(crate) fn confirm(
     if !attempt.deterministic {
         return Ok(());
     }
-    match execute_case(runner, scenario, &attempt.run, tables)? {
+    match execute_case(runner, scenario, &attempt.run, tables, Start::Boot)? {
         Some(_) => attempt.mark_confirmed(),
         // The run is not deterministic, a snapshot has changed it, or its case is wrong.
         None => *attempt = runner.repeat(Subject::own(scenario), attempt.clone(), Outputs::NONE)?,
@@ -68,9 +77,18 @@ pub(crate) fn confirm(
 
 /// Returns what the case of a run records, or `None` if a case of programs does not reproduce it.
 pub(crate) fn observe(scenario: &Scenario, run: &Run<AnyService>, tables: &Tables) -> Option<Observed> {
+    observe_from(Start::Boot, scenario, run, tables)
+}
+
+pub(super) fn observe_from(
+    start: Start,
+    scenario: &Scenario,
+    run: &Run<AnyService>,
+    tables: &Tables,
+) -> Option<Observed> {
     match scenario.runtime.cost() {
         RunCost::Milliseconds => Some(Observed::default()),
-        RunCost::Seconds => unlimited(execute_case(Runner::UNLIMITED, scenario, run, tables)),
+        RunCost::Seconds => unlimited(execute_case(Runner::UNLIMITED, scenario, run, tables, start)),
     }
 }
 
@@ -80,19 +98,25 @@ pub(crate) fn reproduces(case: &Scenario, run: &Run<AnyService>) -> bool {
     case.runtime.cost() == RunCost::Seconds || Subject::own(case).run(run.seed, None).digest == run.digest
 }
 
-fn execute_case(
+/// Executes the case of a run of programs. Returns `None` if it does not reproduce the run.
+pub(crate) fn execute_case(
     runner: Runner<'_>,
     scenario: &Scenario,
     run: &Run<AnyService>,
     tables: &Tables,
+    start: Start,
 ) -> Result<Option<Observed>, Cancelled> {
     let Ok(case) = load(&scenario.path, &draft(scenario, run), tables) else { return Ok(None) };
     let (subject, seed) = (Subject::own(&case), run.seed);
-    let executed = runner.run(Experiment { subject, seed, purpose: Purpose::Confirmation, outputs: Outputs::ALL })?;
+    let (purpose, outputs) = match start {
+        Start::Boot => (Purpose::Confirmation, Outputs::ALL),
+        Start::Snapshot => (Purpose::Provenance, Outputs::PROVENANCE),
+    };
+    let executed = runner.run(Experiment { subject, seed, purpose, outputs })?;
     if !Repetition::Case(&executed.outcome.run).confirms(run) {
         return Ok(None);
     }
-    Runner::share_outputs(Subject::own(scenario), seed, &executed);
+    Runner::share_outputs(Subject::own(scenario), seed, &executed, outputs);
     Ok(Some(Observed { cause: executed.outcome.diagnosis.cause, provenance: executed.provenance }))
 }
 

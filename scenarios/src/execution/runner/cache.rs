@@ -108,15 +108,14 @@ impl Cache {
         });
     }
 
-    /// Gives an entry the trace and the provenance of an execution from the start, if that has had
-    /// the same events.
-    pub(super) fn complete(&mut self, query: Query<'_>, observed: &Executed) {
+    /// Gives an entry these outputs of another execution, if that has had the same events.
+    pub(super) fn complete(&mut self, query: Query<'_>, observed: &Executed, outputs: Outputs) {
         let Some(mut entry) = self.remove(query) else { return };
         if entry.executed.outcome.run.digest == observed.outcome.run.digest {
-            entry.outputs = Outputs::ALL;
+            entry.outputs = outputs;
             entry.executed.trace.clone_from(&observed.trace);
             entry.executed.provenance.clone_from(&observed.provenance);
-            entry.executed.outcome.diagnosis.is_restored = false;
+            entry.executed.outcome.diagnosis.is_restored = observed.outcome.diagnosis.is_restored;
         }
         self.insert(entry);
     }

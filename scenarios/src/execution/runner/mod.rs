@@ -20,7 +20,6 @@ use super::run_once::Subject;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::executions::{Purpose, cost_of};
 use crate::runtime::provenance::Provenance;
-use crate::runtime::requests::selects_request;
 use crate::runtime::{Cancelled, ControlRun, RunControl, RunCost, workers};
 use crate::scenario::Scenario;
 use cache::{Cache, Entry, MAX_TRACE_BYTES, Query};
@@ -71,15 +70,12 @@ enum Reuse {
 }
 
 impl Reuse {
-    fn of(purpose: Purpose, scenario: &Scenario) -> Reuse {
+    fn of(purpose: Purpose) -> Reuse {
         use Purpose::*;
         match purpose {
-            Setup | Run | Continuation | Control | Removal | Fork | Provenance => Reuse::All,
+            Setup | Run | Continuation | Control | Removal | Fork | Variation | Provenance => Reuse::All,
             // A saved case or a page must not depend on a snapshot.
             Confirmation | Report => Reuse::Unrestored,
-            Variation if scenario.has_suite() && scenario.plan.faults.iter().all(selects_request) => Reuse::All,
-            // Each other one has a start-up of its own, so snapshots would save little.
-            Variation => Reuse::Unrestored,
             Check => Reuse::Nothing,
         }
     }
@@ -104,10 +100,10 @@ impl Runner<'_> {
         let Experiment { subject, seed, purpose, .. } = experiment;
         let drawn = subject.scenario.drawn(seed);
         let subject = Subject { scenario: &drawn, ..subject };
-        let reuse = Reuse::of(purpose, &drawn);
+        let reuse = Reuse::of(purpose);
         let mut executed = self.execute(Experiment { subject, ..experiment }, reuse)?;
-        // A check samples one execution. The controls of a screening only select further runs.
-        let of_controls = if purpose == Purpose::Check && drawn.is_screening() { Reuse::All } else { reuse };
+        // A replay checks one execution, and shares the controls of the run that it repeats.
+        let of_controls = if drawn.twice && reuse != Reuse::All { Reuse::Unrestored } else { Reuse::All };
         self.conclude(subject, seed, &mut executed.outcome, of_controls)?;
         Ok(executed)
     }
@@ -140,16 +136,26 @@ impl Runner<'_> {
 
     /// Makes the measurement that generated runs need. Left to the first, it cannot be cancelled.
     pub(crate) fn prepare(self, scenario: &Scenario) -> Result<(), Cancelled> {
-        if scenario.needs_failover_time() { self.monitor(|flag| scenario.measure_failover(&flag)) } else { Ok(()) }
+        if !scenario.needs_failover_time() {
+            return Ok(());
+        }
+        let runtime = scenario.runtime;
+        let is_booted = runtime.has_snapshots() && runtime.booted_seed(&scenario.config, Seed(0)).is_some();
+        // The copy shares the result of the measurement.
+        let scenario = scenario.clone();
+        self.monitor(|flag| {
+            let job = move || scenario.measure_failover(&flag);
+            if is_booted { workers::run(job) } else { job() }
+        })
     }
 
-    /// Lets a run share the outputs of its case, which has been executed from the start.
-    pub(crate) fn share_outputs(subject: Subject<'_>, seed: Seed, case: &Executed) {
+    /// Lets a run share the outputs of its case.
+    pub(crate) fn share_outputs(subject: Subject<'_>, seed: Seed, case: &Executed, outputs: Outputs) {
         let drawn = subject.scenario.drawn(seed);
         if let Some(key) = drawn.runtime.cache_key(&drawn.setting(subject.bug(), seed)) {
             let disabled_properties = drawn.plan.disabled_properties();
             let query = Query { key: &key, disabled_properties, outputs: Outputs::NONE, accepts_restored: true };
-            cache().complete(query, case);
+            cache().complete(query, case, outputs);
         }
     }
 
@@ -161,7 +167,7 @@ impl Runner<'_> {
         if drawn.runtime.cost() == RunCost::Seconds {
             count(Purpose::Report, &outcome);
         }
-        unlimited(Runner::UNLIMITED.conclude(subject, seed, &mut outcome, Reuse::Unrestored));
+        unlimited(Runner::UNLIMITED.conclude(subject, seed, &mut outcome, Reuse::All));
         outcome
     }
 
@@ -204,7 +210,7 @@ impl Runner<'_> {
         })
     }
 
-    /// Completes the execution of a drawn scenario.
+    /// Completes the execution of a drawn scenario. `reuse` applies to its control runs.
     fn conclude(
         self,
         subject: Subject<'_>,
@@ -213,17 +219,14 @@ impl Runner<'_> {
         reuse: Reuse,
     ) -> Result<(), Cancelled> {
         let scenario = subject.scenario;
-        let mut is_restored = outcome.diagnosis.is_restored;
+        let is_restored = outcome.diagnosis.is_restored;
         let mut is_limited = host_limits::may_have_ended(outcome);
         let mut cost = if scenario.runtime.cost() == RunCost::Seconds { cost_of(&outcome.run) } else { 0 };
-        let execute = &mut |ControlRun { plan, args, seed, decides_verdict }| {
+        let execute = &mut |ControlRun { plan, args, seed }| {
             let scenario = Scenario { plan, config: args, ..scenario.clone() };
             let subject = Subject { scenario: &scenario, ..subject };
             let experiment = Experiment { subject, seed, purpose: Purpose::Control, outputs: Outputs::NONE };
-            // A verdict from the start must not depend on a snapshot through its controls.
-            let reuse = if decides_verdict && reuse != Reuse::All { Reuse::Unrestored } else { Reuse::All };
             let control = self.execute(experiment, reuse)?.outcome;
-            is_restored |= decides_verdict && control.diagnosis.is_restored;
             is_limited |= host_limits::may_have_ended(&control);
             cost += cost_of(&control.run);
             Ok(control)

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use shaketable_sim::id::NodeId;
-use shaketable_sim::param::{Args, Raw, Value, parse_table, suggest};
-use shaketable_sim::plan::{CLOCK, ClockPlan, NETWORK, Plan};
+use shaketable_sim::param::{Args, Raw, RawKind, Value, parse_table, suggest};
+use shaketable_sim::plan::{CLOCK, ClockPlan, DISK, NETWORK, Plan};
 use shaketable_sim::time::Span;
 
 use super::test_commands::configures_clients;
@@ -13,9 +13,10 @@ use super::workload::PROTECT_COMMANDS;
 use super::{Draft, Reader, setting, text};
 use crate::programs::keys::WAIT_FOR_WORKLOAD;
 use crate::programs::spec::discovery::{Discovery, Scope};
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::paths::is_executable;
 use crate::programs::spec::probe_target::Target;
-use crate::programs::spec::program::Program;
+use crate::programs::spec::program::{MAX_CLIENTS, Program};
 use crate::programs::spec::test_commands::{IMAGE_TEMPLATES, Tests};
 
 const KEY: &str = "discovery";
@@ -136,7 +137,19 @@ impl Reader {
         let Some(Ok(duration)) = text(root.get("duration")).map(str::parse::<Span>) else { return self };
         let names = node_names(&self.program);
         let mut plan = Plan::without_faults(names.len(), duration);
-        plan.clients.count = 1;
+        let is_driven = self.program.client.is_some() || configures_clients(root, &self.program);
+        let is_shared = self.program.model.has(Feature::SharedDiscovery);
+        // Runs can restore the snapshot of the discovery only if they have the same machines.
+        plan.clients.count = match root.get("clients").and_then(|clients| clients.get("count")) {
+            _ if !is_shared || !is_driven || self.program.tests.is_some() => 1,
+            Some(&Raw { kind: RawKind::Int(count), .. }) => usize::try_from(count).unwrap_or(1).clamp(1, MAX_CLIENTS),
+            _ => plan.clients.count,
+        };
+        if let Some((disk, errors)) = root.get("disk").filter(|_| is_shared).map(|disk| parse_table(&[DISK], disk))
+            && errors.is_empty()
+        {
+            plan.disk.sync = disk.delay("sync");
+        }
         // With another latency than that of the runs, a start-up could take much less time.
         if let Some(lan) = self.program.lan_delay() {
             let network = root.get("network").filter(|network| network.get("delay").is_some());
@@ -152,7 +165,7 @@ impl Reader {
         let limit = (args.get(WAIT_FOR_WORKLOAD) != Some(&Value::Flag(true))).then_some(duration);
         let scope = Scope {
             limit,
-            is_driven: self.program.client.is_some() || configures_clients(root, &self.program),
+            is_driven,
             awaits_jobs: root.get("fault").is_none() && stated.get("setup-jobs").is_none(),
             checks_polls: root.get("heal").is_none() && stated.get("probes").is_none(),
         };

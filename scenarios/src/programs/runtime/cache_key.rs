@@ -3,6 +3,7 @@
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::safeguards::ASSIGNMENT;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::sort::CompactSort;
 
@@ -10,6 +11,8 @@ use crate::programs::keys::search::REVIEW;
 use crate::programs::machine::inputs::images;
 use crate::programs::machine::redaction::Redaction;
 use crate::programs::spec::program::Program;
+use crate::programs::workload::test_commands::driver;
+use crate::runtime::Driver;
 
 /// The tables of `[program]` that gain keys after they are read. In others, such as `env` and
 /// `groups`, the order of the keys matters.
@@ -31,6 +34,10 @@ pub(super) fn of(program: &Program, redaction: Option<&Redaction>, setting: &Set
     let mut plan = Plan { faults: Vec::new(), ..plan.clone() };
     plan.enable_all_properties();
     plan.clients.mix = sorted(&plan.clients.mix);
+    if driver(program) != Driver::Clients {
+        // It has no effect without clients, so a case does not state it.
+        plan.clients.mix.remove(ASSIGNMENT.stored);
+    }
 
     // What the loader has resolved on the host, and the values that `args` only refers to.
     let layers: Vec<&str> = program.layers.iter().map(|(_, copy)| copy.digest.as_str()).collect();

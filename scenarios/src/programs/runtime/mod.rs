@@ -13,6 +13,7 @@ use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::{PropertyState, RUNS_WITHOUT_WORKLOAD};
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
@@ -48,6 +49,8 @@ const UNSYNCED_INTERVAL: u64 = 4;
 /// Nodes that are processes under the supervisor.
 pub(crate) struct Supervised {
     program: Arc<Program>,
+    /// The plan of its discovery, if runs can share that start-up.
+    discovery: Option<Plan>,
     inputs: Arc<Tracker>,
     redaction: OnceLock<Redaction>,
     /// The result of the rehearsal of the operation templates, once it has one.
@@ -55,9 +58,9 @@ pub(crate) struct Supervised {
 }
 
 impl Supervised {
-    pub(super) fn new(program: Arc<Program>) -> Supervised {
+    pub(super) fn new(program: Arc<Program>, discovery: Option<Plan>) -> Supervised {
         let inputs = Tracker::new(Arc::clone(&program));
-        Supervised { program, inputs, redaction: OnceLock::new(), template_error: Mutex::default() }
+        Supervised { program, discovery, inputs, redaction: OnceLock::new(), template_error: Mutex::default() }
     }
 
     /// Runs the start-up alone. See [`boot`].
@@ -74,7 +77,8 @@ impl Supervised {
     pub(crate) fn rehearse(&self, setting: &Setting<'_>) -> Option<(String, Result<(), Problem>)> {
         self.program.operations.as_ref()?;
         let mut transcript = String::new();
-        let mut result = rehearse(&self.program, setting, &mut |line| transcript.extend([line, "\n"]));
+        let mut result =
+            rehearse(&self.program, setting, self.discovery.as_ref(), &mut |line| transcript.extend([line, "\n"]));
         if let Some(redaction) = self.redaction.get() {
             redaction.mask(&mut transcript);
             if let Err(Problem::Template(why) | Problem::Cluster(why)) = &mut result {
@@ -91,7 +95,7 @@ impl Supervised {
         let mut known = self.template_error.lock().unwrap_or_else(PoisonError::into_inner);
         if known.is_none() {
             Purpose::Setup.count(1);
-            let error = match rehearse(&self.program, setting, &mut |_| {}) {
+            let error = match rehearse(&self.program, setting, self.discovery.as_ref(), &mut |_| {}) {
                 Err(Problem::Template(why)) => Some(format!(
                     "a template fails without faults, in {why}\n`inspect --operations` shows the requests and responses"
                 )),
@@ -239,6 +243,10 @@ impl Runtime for Supervised {
 
     fn seeds_per_startup(&self, args: &Args) -> u64 {
         self.program.seeds_per_startup(args)
+    }
+
+    fn booted_seed(&self, args: &Args, seed: Seed) -> Option<Seed> {
+        self.discovery.as_ref().and(self.program.discovered_group(seed, self.seeds_per_startup(args)))
     }
 
     fn driver(&self) -> Driver {

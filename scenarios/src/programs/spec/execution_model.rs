@@ -53,6 +53,11 @@ pub(in crate::programs) enum Feature {
     /// `/proc/PID/maps` joins adjacent anonymous mappings.
     JoinedMappings,
     IoUring,
+    /// A start-up probes only with TCP until its ports are open, and some seeds have that of the
+    /// discovery.
+    SharedDiscovery,
+    /// A service that keeps failing in the same way ends the start-up before its timeout.
+    CrashLoops,
     /// HTTP probes follow redirects, read bodies, compare with the discovery, and follow a
     /// workload.
     BaselineProbes,
@@ -96,6 +101,7 @@ impl Feature {
         use Feature::*;
         match self {
             LongCrashReports => 6,
+            SharedDiscovery | CrashLoops => 6,
             SyncedStartup | AdaptiveStartTimeout | StartDateOfImages => 3,
             LongRecovery | VerifiedRecovery | LifeCycleChecks | PeerTracking | ServiceReadiness => 3,
             HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,

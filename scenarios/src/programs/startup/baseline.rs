@@ -30,6 +30,9 @@ impl Startup<'_> {
             let http = ports.filter(|_| tries_http).map(root);
             let address = self.config.program.address(node.index(), self.config.nodes);
             member.guest.probes = Probes::new((address, model), tcp.chain(http).collect(), true, member.clock);
+            if self.config.program.shares_discovery() {
+                member.guest.probes.postpone_requests();
+            }
         }
     }
 
@@ -48,6 +51,7 @@ impl Startup<'_> {
             if !self.step(origin + timeout, &mut |_, _, _| {})? {
                 break;
             }
+            self.advance_probing();
         }
         Ok(())
     }

@@ -2,20 +2,32 @@
 
 use shaketable_sim::id::NodeId;
 
-use super::Startup;
+use super::{Member, Startup};
 use crate::programs::spec::text::without_digits;
 
 const MAX_EQUAL_EXITS: u32 = 3;
+
+/// The limit for a service that may wait for a file or a socket of another. These exits take 25 s.
+const MAX_EXITS_WITH_NEIGHBOR: u32 = 9;
 
 /// The exits of one service in a start-up.
 #[derive(Default)]
 pub(super) struct Exits {
     /// Whether its program has sent a packet since its last exit.
     pub(super) has_sent: bool,
+    /// Whether its last start has failed without sending a packet.
+    has_failed_alone: bool,
     restarts: u64,
     /// The last line of the description of its last exit, and how many in a row have had it.
     last_line: String,
     equal: u32,
+}
+
+impl Member {
+    /// Replicas restart at about the same time, and must not wait for each other.
+    fn is_failing(&self) -> bool {
+        self.guest.is_restarting() || (self.exits.has_failed_alone && !self.guest.has_started())
+    }
 }
 
 impl Startup<'_> {
@@ -23,7 +35,10 @@ impl Startup<'_> {
     pub(super) fn crash_loop(&mut self) -> Option<(NodeId, String)> {
         let has_exited = |index: &usize| self.members[*index].guest.restarts() != self.members[*index].exits.restarts;
         let index = (0..self.members.len()).find(has_exited)?;
-        let (node, may_wait) = (NodeId::at(index), self.is_another_starting(index));
+        let node = NodeId::at(index);
+        let is_early = self.config.program.discovery.ready_after.is_some_and(|least| self.now < least);
+        let may_wait = is_early || self.is_another_starting(index);
+        let limit = if self.has_working_neighbor(node) { MAX_EXITS_WITH_NEIGHBOR } else { MAX_EQUAL_EXITS };
         let member = &mut self.members[index];
         let failure = member.guest.problem().filter(|_| member.guest.is_restarting());
         let last_line = without_digits(failure.as_deref().and_then(|failure| failure.lines().last()).unwrap_or(""));
@@ -34,9 +49,20 @@ impl Startup<'_> {
             Some(_) => 1,
             None => 0,
         };
-        member.exits = Exits { has_sent: false, restarts: member.guest.restarts(), last_line, equal };
+        let has_failed_alone = failure.is_some() && !member.exits.has_sent;
+        member.exits = Exits { has_sent: false, has_failed_alone, restarts: member.guest.restarts(), last_line, equal };
         let reason = format!("the program did not stay up: it has failed {equal} times in the same way");
-        (equal >= MAX_EQUAL_EXITS).then(|| (node, member.guest.explain(&reason)))
+        (equal >= limit).then(|| (node, member.guest.explain(&reason)))
+    }
+
+    /// Returns whether a node shares volumes or sockets, and so does another that may yet use them.
+    fn has_working_neighbor(&self, node: NodeId) -> bool {
+        let shares = |node: NodeId| self.config.hardware(node).is_shared();
+        let works = |other: &NodeId| {
+            let member = &self.members[other.index()];
+            *other != node && !(member.is_held || member.guest.has_completed() || member.is_failing())
+        };
+        shares(node) && NodeId::all(self.config.nodes).filter(works).any(shares)
     }
 
     fn is_another_starting(&self, index: usize) -> bool {
@@ -46,7 +72,7 @@ impl Startup<'_> {
             let member = &self.members[node.index()];
             let guest = &member.guest;
             let is_settled = guest.has_started() && guest.is_ready() && !jobs.contains(&node);
-            !(member.is_held || guest.has_completed() || guest.is_restarting() || is_settled)
+            !(member.is_held || guest.has_completed() || member.is_failing() || is_settled)
         })
     }
 }

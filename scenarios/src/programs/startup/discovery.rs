@@ -3,18 +3,21 @@
 //! Nothing in a Compose file distinguishes a workload from a server. Waiting for every service in
 //! every run would multiply the cost, so only this run waits, and the others use its result.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use shaketable_guest::Error;
+use shaketable_guest::{Error, Observe};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{PropertyEvent, split_property};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
 use super::Startup;
+use super::common::Probing;
 use crate::programs::machine::config::Config;
 use crate::programs::machine::io::Action;
+use crate::programs::machine::observer;
 use crate::programs::spec::discovery::{Discovery, POLLING_INTERVAL, Scope};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::probe_target::Target;
@@ -112,12 +115,12 @@ pub(in crate::programs) fn discover(config: &Config, scope: Scope) -> Result<Dis
     let tries_http = defers_http(config, scope) || (!scope.is_driven && config.program.tests.is_none());
     let has_ports = config.program.services().any(|service| !service.published.is_empty());
     let (found, exits) = explore(config, scope, tries_http)?;
-    if !tries_http || !has_ports || exits == Exits::default() {
+    if !tries_http || !has_ports || !exits.follow_requests() {
         return Ok(found);
     }
     // A server with another protocol may not survive the request.
     let (undisturbed, own_exits) = explore(config, scope, false)?;
-    Ok(if own_exits < exits { undisturbed } else { found })
+    Ok(if own_exits.severity() < exits.severity() { undisturbed } else { found })
 }
 
 /// Returns whether HTTP probes wait for the end of a workload, which does not run here.
@@ -125,18 +128,31 @@ fn defers_http(config: &Config, scope: Scope) -> bool {
     scope.is_driven && config.program.model.has(Feature::BaselineProbes)
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord, Default)]
 struct Exits {
     has_failed: bool,
     /// The number of services with published ports that have exited.
     servers: usize,
+    has_sent_requests: bool,
+}
+
+impl Exits {
+    fn severity(&self) -> (bool, usize) {
+        (self.has_failed, self.servers)
+    }
+
+    fn follow_requests(&self) -> bool {
+        self.has_sent_requests && (self.has_failed || self.servers > 0)
+    }
 }
 
 fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery, Exits), Error> {
     Purpose::Setup.count(1);
     let cluster = Rc::default();
-    // This run knows neither which properties the scenario disables, nor when a set-up can begin.
-    let mut startup = Startup { checks_properties: false, setup: None, ..Startup::new(config, &cluster, Seed(0))? };
+    // The machines of runs report the files that they read, and only equal ones share a snapshot.
+    let outputs = Observe { files: true, ..Observe::default() };
+    let startup = observer::with_outputs(outputs, || Startup::new(config, &cluster, Seed(0)))?;
+    // This run does not know when a set-up can begin.
+    let mut startup = Startup { is_discovery: true, setup: None, ..startup };
     startup.first = startup.first.filter(|_| !scope.is_driven);
     startup.explore_ports(tries_http);
     let mut seen = Observations::default();
@@ -152,7 +168,8 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
         startup.await_ports(seen.origin)?;
     }
     let mut found = Discovery { setup: cluster.setup_writer.get(), ..Discovery::default() };
-    let mut exits = Exits { has_failed: startup.has_failed, servers: 0 };
+    let has_sent_requests = matches!(startup.probing, Probing::Requesting { .. });
+    let mut exits = Exits { has_failed: startup.has_failed, servers: 0, has_sent_requests };
     let is_observed = startup.now >= seen.origin + SETTLING;
     for (node, member) in NodeId::all(config.nodes).zip(&startup.members) {
         let files = member.guest.host.machine.borrow().executables(IMAGE_TEMPLATES);
@@ -174,7 +191,10 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
     let is_deferred = defers_http(config, scope) && found.setup.is_none() && seen.asserting.is_empty();
     let ports = startup.working_ports(seen.origin, !has_workload || is_deferred);
     if found.setup.is_none() {
-        startup.settle(&mut seen, scope, ports.iter().map(|(.., at)| *at).max(), &mut found);
+        // A run that sends the requests itself waits for their responses, and for no closed port.
+        let skips_requests = startup.probing == Probing::Requesting { is_late: true } && !is_deferred;
+        let awaited = if skips_requests { startup.working_ports(seen.origin, false) } else { ports.clone() };
+        startup.settle(&mut seen, scope, awaited.iter().map(|(.., at)| *at).max(), &mut found);
     }
     let defer = |target: Target| Target { is_deferred: is_deferred && target.path.is_some(), ..target };
     found.probes = ports.into_iter().map(|(node, target, _)| (node, defer(target))).collect();
@@ -233,6 +253,7 @@ impl Startup<'_> {
                 self.now = end;
                 break;
             }
+            self.advance_probing();
             if self.now > seen.origin + window.shortest {
                 extra_steps += 1;
             } else {
@@ -240,10 +261,16 @@ impl Startup<'_> {
             }
             if !had_setup && self.cluster.setup_writer.get().is_some() {
                 seen.origin = self.now;
+                self.leave_snapshot();
             }
             for (node, member) in NodeId::all(self.config.nodes).zip(&self.members) {
                 if member.guest.has_completed() {
-                    seen.completions.entry(node).or_insert(self.now);
+                    if let Entry::Vacant(completion) = seen.completions.entry(node) {
+                        completion.insert(self.now);
+                        if !had_setup && self.now <= seen.origin + SETTLING {
+                            self.leave_snapshot();
+                        }
+                    }
                 } else if member.guest.is_restarting() && seen.failures.insert(node, self.now).is_none() {
                     seen.last_novelty = self.now;
                 }

@@ -5,6 +5,7 @@
 
 mod baseline;
 pub(crate) mod boot;
+mod common;
 mod crash_loop;
 mod discovery;
 pub(super) mod launcher;
@@ -27,10 +28,12 @@ use shaketable_sim::time::{Instant, Span};
 use super::machine::config::Config;
 use super::machine::guest::{Checking, Cluster, Guest};
 use super::machine::io::{Action, Io, Wire};
+use super::spec::execution_model::Feature;
 use super::spec::program::READY;
 use super::spec::service::Service;
 use super::spec::template::CommandLine;
 use super::spec::test_commands::{self, Launch};
+use common::Probing;
 
 pub(super) use discovery::discover;
 
@@ -78,8 +81,9 @@ pub(super) struct Startup<'a> {
     /// When the cluster first became ready.
     ready_at: Option<Span>,
     loads_clients: bool,
-    /// Whether a violated property ends the start-up.
-    checks_properties: bool,
+    /// The discovery does not know which properties the scenario disables, so none ends it.
+    is_discovery: bool,
+    probing: Probing,
     /// Whether a service that keeps failing ends the start-up before its timeout.
     stops_at_crash_loop: bool,
 }
@@ -113,8 +117,9 @@ impl<'a> Startup<'a> {
             has_failed,
             ready_at,
             loads_clients,
-            checks_properties: true,
-            stops_at_crash_loop: false,
+            is_discovery: false,
+            probing: Probing::new(config),
+            stops_at_crash_loop: config.program.model.has(Feature::CrashLoops),
         };
         startup.power_on(Startup::machines(config))?;
         Ok(startup)
@@ -127,6 +132,9 @@ impl<'a> Startup<'a> {
             let mut guest =
                 Guest::power_on(self.config, self.cluster, node, true, &mut io(clock + self.now, &mut self.rng))?;
             guest.checking = Checking::UntilHealthy;
+            if self.config.program.shares_discovery() {
+                guest.probes.postpone_requests();
+            }
             self.members.push(Member {
                 guest,
                 clock,
@@ -158,6 +166,7 @@ impl<'a> Startup<'a> {
         while !self.has_failed {
             self.release()?;
             self.start_init()?;
+            self.advance_probing();
             let crash_loop = if self.stops_at_crash_loop { self.crash_loop() } else { None };
             if let Some((node, why)) = self.failed_dependency().or(crash_loop) {
                 report(self.now, node, Action::Abort(why));
@@ -168,10 +177,7 @@ impl<'a> Startup<'a> {
                 self.ready_at = Some(self.now);
                 self.add_clients()?;
             } else if self.are_clients_loaded(end) && self.awaited().is_none() {
-                let taken = self.run_setup(report)?;
-                self.branch();
-                self.run_first_command(end + taken, report)?;
-                self.sync_writes()?;
+                self.complete(end, report)?;
                 break;
             } else if self.now < ready_after {
                 if !self.step(ready_after, report)? {
@@ -189,6 +195,21 @@ impl<'a> Startup<'a> {
             }
         }
         Ok(self.now)
+    }
+
+    /// Takes a ready cluster to time 0.
+    fn complete(&mut self, end: Span, report: Report<'_>) -> Result<(), Error> {
+        if self.is_discovery && self.config.program.shares_discovery() {
+            // The runs may wait for longer, so a reseed or a sync here would set them apart.
+            self.leave_snapshot();
+            return self.run_first_command(end, report);
+        }
+        // A harness may be ready before its ports are open.
+        self.begin_requests(false);
+        let taken = self.run_setup(report)?;
+        self.branch();
+        self.run_first_command(end + taken, report)?;
+        self.sync_writes()
     }
 
     /// Images do not sync their first start, because it takes a power loss within seconds to
@@ -285,7 +306,7 @@ the start-up took {end}; {LIMIT}"
         for action in actions {
             if let Some(action) = self.apply(node, action) {
                 self.has_failed |=
-                    action.ends_program() || (self.checks_properties && self.config.violation(&action).is_some());
+                    action.ends_program() || (!self.is_discovery && self.config.violation(&action).is_some());
                 report(self.now, node, action);
             }
         }

@@ -99,7 +99,7 @@ impl Startup<'_> {
         })
     }
 
-    fn unmet_dependency(&self) -> Option<(NodeId, &'static str)> {
+    pub(super) fn unmet_dependency(&self) -> Option<(NodeId, &'static str)> {
         let mut dependencies = self.held().flat_map(|node| self.config.dependencies(node));
         match dependencies.find(|&unmet| !self.satisfies(unmet) && !self.members[unmet.0.index()].is_held)? {
             (node, Condition::Completed) => Some((node, "the job did not complete")),

@@ -150,15 +150,18 @@ impl Rehearsal<'_> {
     }
 }
 
-/// Passes the lines of a transcript to `show`. The result depends only on the scenario.
+/// Passes the lines of a transcript to `show`. The result depends only on the scenario. With the
+/// plan of the `discovery`, the cluster can start from its snapshot.
 pub(in crate::programs) fn rehearse(
     program: &Arc<Program>,
     setting: &Setting<'_>,
+    discovery: Option<&Plan>,
     show: &mut dyn FnMut(&str),
 ) -> Result<(), Problem> {
     let templates = program.operations.as_ref().expect("the caller has checked that there are templates");
     let mut plan = Plan::without_faults(setting.plan.nodes, Span::ZERO);
     plan.clients.count = 1;
+    let mut plan = discovery.cloned().unwrap_or(plan);
     (plan.clients.timeout, plan.clients.give_up) = templates.timeouts;
     let config = Config::new(program, setting.args, &plan);
     let cluster = Rc::default();

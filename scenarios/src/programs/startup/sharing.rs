@@ -9,6 +9,8 @@ use shaketable_sim::time::{Instant, Span};
 use super::{Member, Startup};
 use crate::programs::machine::config::Config;
 use crate::programs::machine::host::HeadStart;
+use crate::programs::spec::execution_model::Feature;
+use crate::programs::spec::program::Program;
 
 /// The longest wait for client programs to load. Slower ones continue after time 0.
 const MAX_LOADING: Span = Span::secs(1);
@@ -16,9 +18,26 @@ const MAX_LOADING: Span = Span::secs(1);
 /// A client whose next wakeup is further away has loaded.
 const IDLE: Span = Span::millis(2);
 
-/// Returns the first seed of a seed's group.
+/// One in this many groups has the start-up of the discovery, which is that of seed 0. A hunt can
+/// thus begin at a random seed without another boot.
+const DISCOVERY_INTERVAL: u64 = 1024;
+
+impl Program {
+    /// Returns whether its runs can restore a snapshot of the discovery.
+    pub(in crate::programs) fn shares_discovery(&self) -> bool {
+        self.model.has(Feature::SharedDiscovery) && self.has_services()
+    }
+
+    /// Returns the first seed of the latest group, up to this seed, that boots like the discovery.
+    pub(in crate::programs) fn discovered_group(&self, Seed(seed): Seed, seeds_per_startup: u64) -> Option<Seed> {
+        self.shares_discovery().then(|| Seed(seed - seed % (DISCOVERY_INTERVAL * seeds_per_startup)))
+    }
+}
+
+/// Returns the seed of the start-up of a seed's group.
 pub(super) fn shared_seed(config: &Config, seed: Seed) -> Seed {
-    Seed(seed.0 - seed.0 % config.seeds_per_startup)
+    let first = Seed(seed.0 - seed.0 % config.seeds_per_startup);
+    if config.program.discovered_group(seed, config.seeds_per_startup) == Some(first) { Seed(0) } else { first }
 }
 
 impl Startup<'_> {

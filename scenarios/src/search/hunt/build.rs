@@ -1,5 +1,6 @@
 //! Tells builds apart by the digests of one run of each protocol.
 
+use shaketable_sim::rng::Seed;
 use shaketable_sim::sorted::Set;
 
 use super::calm_run::calm_run;
@@ -14,6 +15,12 @@ pub(crate) struct Build<'a> {
 }
 
 impl Build<'_> {
+    /// Returns the first seed of a new hunt: one near a random seed that needs no further boot.
+    pub(super) fn first_seed(self, random: u64) -> u64 {
+        let booted = |scenario: &Scenario| scenario.runtime.booted_seed(&scenario.config, Seed(random));
+        self.scenarios.iter().find_map(booted).map_or(random, |seed| seed.0)
+    }
+
     /// Returns the probes of a hunt from this seed. That of programs is the run without faults,
     /// which the hunt needs in any case.
     pub(super) fn probes(self, base: u64) -> Vec<Probe> {

@@ -21,6 +21,7 @@ use super::requests::RequestList;
 use super::scheduling::TURN;
 use super::sites::SitePass;
 use super::sources::{Repeat, list_seed};
+use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::{Abort, Outcome};
@@ -161,7 +162,14 @@ impl<'a> Hunt<'a> {
         let (lane, finished) = (one.lane, one.attempt(runner)?);
         let verdict = &finished.attempt.run.verdict;
         let Verdict::Violation(violation) = verdict else {
-            return if one.scenario.has_suite() { self.take(runner, one.clone(), finished) } else { Ok(()) };
+            // The first run would only repeat a start-up that has failed.
+            let Attempt { run, abort, .. } = &finished.attempt;
+            let cannot_start = *abort == Some(Abort::CannotSimulate) && run.end == Instant::ZERO;
+            return if one.scenario.has_suite() || cannot_start {
+                self.take(runner, one.clone(), finished)
+            } else {
+                Ok(())
+            };
         };
         let cannot_start = exits_in_startup(verdict) && never_starts(runner, one)?;
         // A start that was cancelled after this point has added the remark already.

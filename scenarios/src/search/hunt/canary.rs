@@ -19,6 +19,7 @@ use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::registry::Bug;
 use crate::scenario::Scenario;
+use crate::sweep::confirmation::Start;
 
 /// Maximum number of canary runs of a protocol in a round.
 const CANARY_RUNS: usize = 4;
@@ -88,7 +89,7 @@ impl Hunt<'_> {
             !matches!(&without.verdict, Verdict::Violation(other) if other.signature() == violation.signature());
         if shows_itself
             && attempt.deterministic
-            && self.cases.verified_text(self.cases.render, &with_bug(scenario, bug), &attempt.run).is_ok()
+            && self.cases.verified_text(self.cases.render, &with_bug(scenario, bug), &attempt.run, Start::Boot).is_ok()
         {
             canary.found = Some((bug.name.to_owned(), violation.signature()));
         }

@@ -30,11 +30,13 @@ impl<'a> Hunt<'a> {
         }
         self.check(runner, &one, &mut finished.attempt)?;
         loop {
-            match self.follow_failure(runner, &one, &finished) {
+            match self.follow_failure(runner, &one, &mut finished) {
                 Ok(Some((next, continued))) => (one, finished) = (next, continued),
                 Ok(None) => break,
                 Err(Cancelled) => {
-                    self.uncounted = Some((one, finished));
+                    // A withdrawn failure has no finding to count it for.
+                    let is_saved = matches!(self.look_up(&one, &finished.attempt), Some(Ok(_)));
+                    self.uncounted = is_saved.then_some((one, finished));
                     return Err(Cancelled);
                 }
             }
@@ -62,10 +64,16 @@ impl<'a> Hunt<'a> {
         &mut self,
         runner: Runner<'_>,
         one: &PreparedRun<'a>,
-        finished: &Finished,
+        finished: &mut Finished,
     ) -> Result<Option<(PreparedRun<'a>, Finished)>, Cancelled> {
+        let unreplayed = self.unreplayed(one, &finished.attempt);
         if !self.save_failure(runner, one, finished) {
             return Ok(None);
+        }
+        if let Some(index) = unreplayed
+            && !self.replay_finding(runner, index, one, finished)?
+        {
+            return self.follow_failure(runner, one, finished);
         }
         if self.has_failed_fast() {
             return Err(Cancelled);

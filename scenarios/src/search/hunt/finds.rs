@@ -14,7 +14,7 @@ use super::reduction::is_affordable;
 use super::sources::Counted;
 use super::state::{Evidence, Find, First, Kept, State};
 use super::{Event, Hunt, ledger};
-use crate::execution::repetition::Attempt;
+use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::runner::Runner;
 use crate::registry::AnyService;
 use crate::runtime::fault_classes::classes_in;
@@ -24,7 +24,7 @@ use crate::scenario::{Expected, Scenario};
 use crate::search::necessary::untested;
 use crate::sweep::case_store::Render;
 use crate::sweep::causes::MAX_CAUSES;
-use crate::sweep::confirmation::deferred_signature;
+use crate::sweep::confirmation::{Start, deferred_signature, execute_case};
 
 /// Returns the cause under which a failure is counted.
 pub(super) fn counted_cause(state: &State, cause: Option<&str>) -> String {
@@ -40,7 +40,7 @@ pub(super) fn has_max_causes(state: &State) -> bool {
 
 impl Hunt<'_> {
     /// Looks up the failure of a run, as [`State::find`] does. Returns `None` if it has none.
-    fn look_up(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<Result<usize, usize>> {
+    pub(super) fn look_up(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<Result<usize, usize>> {
         let signature = attempt.failure().filter(|_| attempt.deterministic)?.signature;
         let cause = counted_cause(&self.state, attempt.cause.as_deref());
         let needs = needs(&one.scenario, &attempt.run, one.origin.certainty());
@@ -55,7 +55,12 @@ impl Hunt<'_> {
         replaces(one, &attempt.run, &self.state.finds[index].kept).then_some(index)
     }
 
-    /// Confirms a failure of programs, if it would be saved.
+    /// Returns the index that a new failure will get, if it is saved before its replay.
+    pub(super) fn unreplayed(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<usize> {
+        (attempt.restore == Restore::Unchecked).then(|| self.look_up(one, attempt))??.err()
+    }
+
+    /// Confirms a failure of programs that would be saved, unless its replay can follow later.
     pub(super) fn confirm(
         &self,
         runner: Runner<'_>,
@@ -63,6 +68,11 @@ impl Hunt<'_> {
         attempt: &mut Attempt,
     ) -> Result<(), Cancelled> {
         if deferred_signature(&one.scenario, &attempt.run).is_none() {
+            return Ok(());
+        }
+        if self.unreplayed(one, attempt).is_some()
+            && execute_case(runner, &one.scenario, &attempt.run, &self.cases.tables, Start::Snapshot)?.is_some()
+        {
             return Ok(());
         }
         let is_new = matches!(self.look_up(one, attempt), Some(Err(_)));
@@ -96,7 +106,8 @@ impl Hunt<'_> {
         let counted = Counted { place: one.place, origin: &one.origin, scenario, run, diagnosis, known_failures: &[] };
         let mut trial = one.source.describe(&self.sources[one.lane], &self.state.lanes[one.lane], &counted);
         trial.iter_mut().for_each(|name| scenario.runtime.mask(name));
-        let evidence = self.save_run(scenario, run, &signature, self.cases.render);
+        let start = if self.unreplayed(one, attempt).is_some() { Start::Snapshot } else { Start::Boot };
+        let evidence = self.save_run(scenario, run, &signature, self.cases.render, start);
         let kept = Kept { trial, ..Kept::new(scenario, run, evidence, one.origin.certainty()) };
         let (Ok(index) | Err(index)) = found;
         if found.is_ok() {
@@ -118,7 +129,9 @@ impl Hunt<'_> {
         if found.is_err() {
             self.announce(index);
         }
-        self.remove_superseded(index);
+        if start == Start::Boot {
+            self.remove_superseded(index);
+        }
         true
     }
 
@@ -178,9 +191,10 @@ impl Hunt<'_> {
         run: &Run<AnyService>,
         signature: &str,
         render: Render,
+        start: Start,
     ) -> Evidence {
         let claim = |name: &str, text: &str| ledger::claim(&self.store.folder, name, text);
-        match self.cases.save_with(render, scenario, run, signature, &claim) {
+        match self.cases.save_with(render, scenario, run, signature, start, &claim) {
             Ok(path) => Evidence::Case(file_name(&path)),
             Err(trouble) => {
                 self.troubles.push(trouble);

@@ -6,7 +6,8 @@
 //!   rest of the round. After a kill, the next start repeats the runs since the last save.
 //! - So the result of a number of runs depends neither on the number of threads nor on
 //!   interruptions.
-//! - A failure is saved as a case and reported as soon as it is confirmed.
+//! - A failure is saved as a case and reported at once. If its run was restored, `replay` then
+//!   checks it from the start.
 //!
 //! The modules:
 //!
@@ -41,6 +42,7 @@ mod progress;
 mod races;
 mod recall;
 mod reduction;
+mod replay;
 mod requests;
 mod restart;
 mod scheduling;

@@ -24,6 +24,7 @@ use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::search::necessary::{Reduced, Removal};
 use crate::search::shrink::Failing;
+use crate::sweep::confirmation::Start;
 
 /// All other work costs at least this many times as much as the removals.
 const SEARCH_SHARE: u64 = 3;
@@ -145,7 +146,7 @@ impl Hunt<'_> {
 
         let render = if faults.is_minimal { render_minimal } else { render };
         let certainty = if faults.is_minimal { Certainty::Necessary } else { certainty };
-        let evidence = self.save_run(&scenario, &attempt.run, &signature, render);
+        let evidence = self.save_run(&scenario, &attempt.run, &signature, render, Start::Boot);
         let mut kept = Kept {
             faults: Some(faults),
             trial: original.trial,

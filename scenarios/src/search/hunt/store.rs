@@ -199,7 +199,7 @@ impl Store {
                 (base, Earlier::So(state))
             }
             other => {
-                let base = from.unwrap_or_else(fresh);
+                let base = from.unwrap_or_else(|| build.first_seed(fresh()));
                 identity.probes = build.probes(base);
                 (
                     base,

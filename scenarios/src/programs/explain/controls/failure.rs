@@ -40,8 +40,6 @@ pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Optio
             Control::Without(condition) => run.without(condition),
             Control::CatchUp(index) => (catch_ups[index].plan.clone(), run.args()),
         };
-        run.decides_verdict =
-            !matches!(control, Control::Without(_)) || (control == WITHOUT_CLOCK_FAULTS && !catch_ups.is_empty());
         let outcome = if has_found { run.execute_reviewed(&plan, &args)? } else { run.execute(plan, args)? };
         let usual = controls.iter().find(|(known, _)| *known == WITHOUT_CLOCK_FAULTS);
         review.record(match (&outcome.run.verdict, control, usual) {

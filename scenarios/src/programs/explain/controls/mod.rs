@@ -23,8 +23,6 @@ pub(super) struct Examination<'a> {
     pub(super) setting: Setting<'a>,
     pub(super) outcome: &'a mut Outcome<AnyService>,
     pub(super) run_control: RunControl<'a>,
-    /// Whether the control in progress can change the verdict, or only explains it.
-    pub(super) decides_verdict: bool,
 }
 
 /// Applies all controls to a run. Returns the kind of fault that its violation needs, if a system
@@ -37,7 +35,7 @@ pub(in crate::programs) fn apply<'a>(
 ) -> Result<Option<&'static str>, Cancelled> {
     let run_control = RunControl { execute, is_saved_case };
     let has_passed = outcome.run.verdict == Verdict::Pass;
-    let mut run = Examination { program, setting, outcome, run_control, decides_verdict: true };
+    let mut run = Examination { program, setting, outcome, run_control };
     if has_passed {
         pass::review(&mut run)?;
     }
@@ -57,7 +55,7 @@ impl Examination<'_> {
     ) -> Result<Outcome<AnyService>, Cancelled> {
         // Nothing learns from a control run, and recording states is expensive.
         let plan = Plan { states: false, ..plan };
-        (self.run_control.execute)(ControlRun { plan, args, seed, decides_verdict: self.decides_verdict })
+        (self.run_control.execute)(ControlRun { plan, args, seed })
     }
 
     /// Executes a control, and reviews its pass.
@@ -70,7 +68,6 @@ impl Examination<'_> {
                 setting: Setting { plan, args, ..self.setting },
                 outcome: &mut outcome,
                 run_control: RunControl { execute, is_saved_case: *is_saved_case },
-                decides_verdict: self.decides_verdict,
             })?;
         }
         Ok(outcome)

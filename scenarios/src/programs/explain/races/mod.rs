@@ -180,10 +180,7 @@ impl Examination<'_> {
             }
             _ => seed,
         };
-        // The other controls can only withdraw a violation, so they may come from a snapshot.
-        self.decides_verdict = matches!(control, Control::Serial(_, Variant::Same));
         let outcome = self.execute_seed(self.setting.plan.clone(), args, Seed(seed))?;
-        self.decides_verdict = true;
         Ok(Observed::of(&outcome.diagnosis)
             .and_then(|observed| Some(observed.race.as_ref()?.as_ref().ok()?.execution.clone())))
     }

@@ -17,6 +17,8 @@ use port::{Failure, Port, Rules};
 pub(in crate::programs) struct Probes {
     pub(in crate::programs) address: Ipv4Addr,
     ports: Vec<Port>,
+    /// The HTTP probes of an exploration that have not begun. Each port also has one with TCP.
+    postponed: Vec<Port>,
     /// Whether the probes find out what works, instead of demanding it.
     is_exploring: bool,
     started: u32,
@@ -32,12 +34,31 @@ impl Probes {
     ) -> Probes {
         let rules = Rules { is_exploring, compares: model.has(Feature::BaselineProbes) };
         let ports = targets.into_iter().map(|target| Port::new(target, rules, now)).collect();
-        Probes { address, ports, is_exploring, started: 0, resets: Vec::new() }
+        Probes { address, ports, postponed: Vec::new(), is_exploring, started: 0, resets: Vec::new() }
     }
 
     /// Discards the results so far.
     pub(in crate::programs) fn reset(&mut self, now: Instant) {
         self.ports.iter_mut().for_each(|port| port.reset(now));
+    }
+
+    /// Gives each port one TCP probe until [`Probes::begin_requests`], whether exploring or not.
+    pub(in crate::programs) fn postpone_requests(&mut self) {
+        self.postponed.extend(self.ports.extract_if(.., |port| self.is_exploring && port.target.path.is_some()));
+        self.ports.iter_mut().for_each(Port::postpone_requests);
+    }
+
+    /// Starts the postponed HTTP probes. Returns whether there are any.
+    pub(in crate::programs) fn begin_requests(&mut self, now: Instant) -> bool {
+        let mut has_requests = !self.postponed.is_empty();
+        self.ports.iter_mut().for_each(|port| has_requests |= port.begin_requests(now));
+        self.postponed.iter_mut().for_each(|port| port.reset(now));
+        self.ports.append(&mut self.postponed);
+        has_requests
+    }
+
+    pub(in crate::programs) fn all_work(&self) -> bool {
+        self.ports.iter().all(|port| port.failure.is_none())
     }
 
     /// Starts the HTTP probes that would have disturbed the workload.

@@ -80,7 +80,7 @@ enum Step {
 
 pub(super) struct Port {
     pub(super) target: Target,
-    /// The target after the workload.
+    /// The target after the workload, or after a postponement.
     deferred: Option<Target>,
     rules: Rules,
     /// The last request. It reads the rest of its response until the next one starts.
@@ -125,6 +125,23 @@ impl Port {
         self.location = None;
         self.since = now;
         self.due = now;
+    }
+
+    /// Probes only with TCP until [`Port::begin_requests`].
+    pub(super) fn postpone_requests(&mut self) {
+        if self.target.path.is_some() {
+            let tcp = Target::tcp(self.target.port);
+            self.deferred = Some(std::mem::replace(&mut self.target, tcp));
+        }
+    }
+
+    /// Returns whether it has postponed requests that need not wait for the workload.
+    pub(super) fn begin_requests(&mut self, now: Instant) -> bool {
+        let is_due = self.deferred.as_ref().is_some_and(|target| !target.is_deferred);
+        if is_due {
+            self.end_workload(now);
+        }
+        is_due
     }
 
     pub(super) fn end_workload(&mut self, now: Instant) {

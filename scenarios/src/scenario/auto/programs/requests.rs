@@ -81,10 +81,6 @@ impl Scenario {
         run
     }
 
-    pub(crate) fn is_screening(&self) -> bool {
-        self.has_suite() && self.plan.disabled_properties().iter().any(|name| name == SUITE)
-    }
-
     /// Returns the run of a suite that fails if its test needs a review.
     pub(crate) fn review_run(&self, site: &RequestSite) -> Scenario {
         let mut run = self.request_run(std::slice::from_ref(site));
