@@ -58,12 +58,16 @@ fn compare_runs(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Ou
     let mut outputs = wanted;
     // Unless a case fails exactly as recorded, its inputs are compared with the record.
     outputs.provenance |= recorded.is_some_and(|recorded| !has_failed || recorded.digest != first.run.digest);
-    let attempt = unlimited(Runner::UNLIMITED.repeat(subject, first, outputs));
+    let skips_repetition = wanted == Outputs::NONE && recorded.is_some_and(|it| has_other_check(scenario, it, &first));
+    let attempt = if skips_repetition { first } else { unlimited(Runner::UNLIMITED.repeat(subject, first, outputs)) };
     if let Some(variations) = recorded.and_then(|recorded| Variations::of(scenario, recorded))
         && attempt.deterministic
         && needs_search(variations, &attempt.run)
     {
-        return compare_by_search(variations, attempt, runner);
+        let comparison = compare_by_search(variations, attempt, runner);
+        // A failed audit has disabled the snapshots. Only a repetition shows if they were at fault.
+        let is_void = skips_repetition && !scenario.runtime.has_snapshots();
+        return if is_void { compare_runs(runner, subject, seed, wanted) } else { comparison };
     }
     let past = recorded.map(|recorded| {
         let left = (recorded.digest != attempt.run.digest).then(|| divergence(subject, recorded, &attempt.run));
@@ -71,6 +75,16 @@ fn compare_runs(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Ou
     });
     let replayed = describe(subject, &attempt.run, attempt.deterministic, past);
     Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None, waits: attempt.waits, searched: None }
+}
+
+/// Returns whether the run of a case of programs is checked without booting them again: it equals
+/// the recorded run, or it passes, and the audit of its search will replay a run from the start.
+fn has_other_check(case: &Scenario, recorded: &CaseRecord, attempt: &Attempt) -> bool {
+    let is_audited = || Variations::of(case, recorded).is_some_and(Variations::is_at_request);
+    let Run { digest, verdict, .. } = &attempt.run;
+    case.runtime.has_snapshots()
+        && !case.twice
+        && (*digest == recorded.digest || (*verdict == Verdict::Pass && is_audited()))
 }
 
 fn needs_search(Variations { case, recorded, .. }: Variations<'_>, run: &Run<AnyService>) -> bool {

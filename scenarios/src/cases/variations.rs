@@ -160,7 +160,7 @@ impl<'a> Variations<'a> {
         runner: Runner<'_>,
         watch: &mut dyn FnMut(Scenario, Attempt, Observation),
     ) -> bool {
-        let mut audit = Audit::new([self.case].into_iter().filter(|_| self.is_at_request()));
+        let mut audit = Audit::new([self.case].into_iter()).without_first_check();
         while let Some(Batch { variation, rounds }) = sampler.next().filter(|_| !runner.is_over()) {
             let Ok(patterns) = (variation == Variation::Patterns).then(|| self.patterns(runner)).transpose() else {
                 break;
