@@ -6,6 +6,7 @@ mod application_faults;
 mod applications;
 mod assertions;
 mod binds;
+mod boots;
 mod branches;
 mod changed_files;
 mod clock_stalls;

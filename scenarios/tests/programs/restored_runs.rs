@@ -120,3 +120,12 @@ fn a_wrong_last_restored_run_has_all_runs_repeated() {
         assert!(compare(&project, command, pointer, 1).contains(RESTART));
     }
 }
+
+#[test]
+fn a_finding_that_only_a_snapshot_causes_is_announced_and_then_withdrawn() {
+    let project = Project::new("states", "withdrawn");
+    write_scenario(&project, "needed-remap", "0..3");
+    let text = compare(&project, "hunt --jobs=1 --strategy=file --from=0 --runs=3 --fail-fast", "/found", 0);
+    let order = ["replay out/", "withdrawn: log/lost", MISMATCH, RESTART].map(|part| text.find(part));
+    assert!(order[0].is_some() && order.is_sorted(), "{text}");
+}

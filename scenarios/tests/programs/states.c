@@ -93,6 +93,9 @@ int main(int argc, char **argv) {
             fputs("LOST\n", stderr);
         }
     }
+    KIND("needed-remap") {
+        if (mremap(adjacent_pages(), 2 * PAGE, 4 * PAGE, MREMAP_MAYMOVE) == MAP_FAILED) fputs("LOST\n", stderr);
+    }
     KIND("maps") { adjacent_pages(); fputs(fgets(text, sizeof text, fopen("/proc/self/maps", "r")), stderr); }
     KIND("seal") { fd = memfd_create("a", MFD_ALLOW_SEALING); ready(); SHOW(fcntl(fd, F_ADD_SEALS, F_SEAL_SEAL)); }
     KIND("memfd-mode") { fd = memfd_create("a", 0); ready(); SHOW(status(fd).st_mode); fchmod(fd, 0600); }
