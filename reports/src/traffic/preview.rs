@@ -18,11 +18,17 @@ const MIN_STRING: usize = 3;
 /// One line of at most `longest` characters. Other characters than ASCII, letters and digits
 /// become dots, so that none controls a terminal or the direction of text.
 pub(super) fn text(bytes: &[u8], longest: usize) -> String {
-    let sample = masked(bytes);
+    let sample = whole_text(&bytes[..bytes.len().min(SAMPLE)]);
+    truncate(&format!("{sample}{}", if bytes.len() > SAMPLE { "…" } else { "" }), longest)
+}
+
+/// The same without a limit.
+pub(super) fn whole_text(bytes: &[u8]) -> String {
+    let bytes = masked(bytes);
     let shown = |letter: char| if letter.is_ascii_graphic() || letter.is_alphanumeric() { letter } else { '.' };
-    let decoded = String::from_utf8_lossy(&sample);
+    let decoded = String::from_utf8_lossy(&bytes);
     let words: Vec<String> = decoded.split_ascii_whitespace().map(|word| word.chars().map(shown).collect()).collect();
-    truncate(&format!("{}{}", words.join(" "), if bytes.len() > SAMPLE { "…" } else { "" }), longest)
+    words.join(" ")
 }
 
 /// The beginning of a payload if it is text, and otherwise the strings in it.
@@ -32,7 +38,7 @@ pub(super) fn payload(bytes: &[u8], longest: usize) -> String {
 
 /// The strings within binary data, each in quotes.
 pub(super) fn strings(bytes: &[u8], longest: usize) -> String {
-    let sample = masked(bytes);
+    let sample = masked(&bytes[..bytes.len().min(SAMPLE)]);
     let is_word = |run: &&[u8]| {
         run.len() >= MIN_STRING && 2 * run.iter().filter(|byte| byte.is_ascii_alphanumeric()).count() > run.len()
     };
@@ -58,7 +64,7 @@ pub(super) fn joined(head: &str, separator: &str, tail: &str) -> String {
 }
 
 fn masked(bytes: &[u8]) -> Vec<u8> {
-    let mut sample = bytes[..bytes.len().min(SAMPLE)].to_vec();
+    let mut sample = bytes.to_vec();
     for range in secrets::find(&sample).into_iter().rev() {
         sample.splice(range, MASK.bytes());
     }

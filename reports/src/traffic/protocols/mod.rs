@@ -47,6 +47,10 @@ pub struct Sql {
     pub tags: Vec<String>,
     /// For a response: whether a transaction is open after it.
     pub is_in_transaction: bool,
+    /// The parameters of a request, or the first row of a response, as on the wire.
+    pub(super) values: Vec<u8>,
+    /// For a response: its `RowDescription`, if it has one.
+    pub(super) columns: Vec<u8>,
 }
 
 /// A message, or the part of it that is known so far.

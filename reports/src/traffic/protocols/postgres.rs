@@ -15,6 +15,9 @@ const GSS: u64 = 80_877_104;
 /// Maximum number of values of a row or of parameters in a label, and their length in characters.
 const VALUES: (u64, usize) = (6, 32);
 
+/// The same where a whole statement is shown.
+const ALL_VALUES: (u64, usize) = (100, 400);
+
 /// Maximum number of bytes of a statement that are kept for its classification.
 const MAX_STATEMENT: usize = 8 << 10;
 
@@ -60,6 +63,9 @@ pub(super) struct Postgres {
     /// The first row of the current statement, and the result of the last one.
     row: Option<String>,
     result: Option<String>,
+    /// The description and the first row of the last query since the last response.
+    columns: Vec<u8>,
+    values: Vec<u8>,
     /// The tags since the last response.
     tags: Vec<String>,
     is_in_transaction: bool,
@@ -96,7 +102,7 @@ impl Postgres {
         match (sender, kind) {
             (Side::Client, 0) => self.startup(body, out),
             (Side::Client, _) => self.frontend(kind, body, known, out),
-            (Side::Server, _) => self.backend(kind, body, out),
+            (Side::Server, _) => self.backend(kind, body, known, out),
         }
         Step::Took(size)
     }
@@ -153,11 +159,13 @@ impl Postgres {
                 self.statements.insert(name.to_vec(), (sql, secrets::mentions_credential(whole), facts));
             }
             b'B' => {
+                let length = body.len();
                 let (_portal, name) = (string(&mut body), string(&mut body));
                 let unknown =
                     || (preview::joined("EXECUTE", " ", &preview::text(name, MAX_TEXT)), false, statement(b""));
-                let (sql, is_secret, facts) = self.statements.get(name).cloned().unwrap_or_else(unknown);
+                let (sql, is_secret, mut facts) = self.statements.get(name).cloned().unwrap_or_else(unknown);
                 let formats = body.split_off(..2).map_or(0, number) as usize;
+                facts.values = known.get(length - body.len() + 2 * formats..).unwrap_or_default().to_vec();
                 let values =
                     if is_secret { MASK.to_owned() } else { values(body.get(2 * formats..).unwrap_or_default()) };
                 self.extend(Some((preview::joined(&sql, " with ", &values), facts)), out);
@@ -194,9 +202,10 @@ impl Postgres {
         *id
     }
 
-    fn backend(&mut self, kind: u8, mut body: &[u8], out: &mut Output) {
+    fn backend(&mut self, kind: u8, mut body: &[u8], known: &[u8], out: &mut Output) {
         match kind {
-            b'D' => _ = self.row.get_or_insert_with(|| values(body)),
+            b'T' => (self.columns, self.values) = (known.to_vec(), Vec::new()),
+            b'D' if self.row.is_none() => (self.row, self.values) = (Some(values(body)), known.to_vec()),
             b'C' | b'I' | b's' => {
                 let tag = match kind {
                     b'C' => preview::text(string(&mut body), MAX_TEXT),
@@ -223,7 +232,7 @@ impl Postgres {
                     out.add(Role::Response, id.unwrap_or(0), "skipped after an error".to_owned()).is_error = true;
                 }
                 self.respond(Until::Ready, out);
-                (self.result, self.tags) = Default::default();
+                (self.result, self.tags, self.columns, self.values) = Default::default();
                 out.control("ready");
             }
             b'A' => {
@@ -280,6 +289,8 @@ impl Postgres {
             out.add(Role::Response, id, self.result.take().unwrap_or_else(|| "ready".to_owned())).sql = Sql {
                 tags: std::mem::take(&mut self.tags),
                 is_in_transaction: self.is_in_transaction,
+                columns: std::mem::take(&mut self.columns),
+                values: std::mem::take(&mut self.values),
                 ..Sql::default()
             };
         }
@@ -299,21 +310,55 @@ fn string<'a>(input: &mut &'a [u8]) -> &'a [u8] {
     text
 }
 
+impl Sql {
+    /// Returns a whole statement with its parameters on one line, without named credentials.
+    pub fn whole_statement(&self) -> String {
+        let text = preview::whole_text(self.statement.as_bytes()) + if self.is_truncated { "…" } else { "" };
+        match some_values(&self.values, ALL_VALUES).join(", ") {
+            values if values.is_empty() => text,
+            _ if secrets::mentions_credential(self.statement.as_bytes()) => format!("{text} with {MASK}"),
+            values => format!("{text} with {values}"),
+        }
+    }
+
+    /// Returns the first row of a response, if the names of its columns are known. Only those
+    /// reveal its credentials.
+    pub fn whole_row(&self) -> Option<String> {
+        const BYTES_AFTER_NAME: usize = 18;
+        let (mut columns, mut cells) = (self.columns.get(2..)?, Vec::new());
+        for value in some_values(&self.values, ALL_VALUES) {
+            let name = string(&mut columns);
+            if columns.split_off(..BYTES_AFTER_NAME).is_none() {
+                cells.push("…".to_owned());
+                break;
+            }
+            let value = if secrets::mentions_credential(name) { MASK } else { &value };
+            cells.push(format!("{} = {value}", preview::whole_text(name)));
+        }
+        (!cells.is_empty()).then(|| cells.join(", "))
+    }
+}
+
+fn values(input: &[u8]) -> String {
+    some_values(input, VALUES).join(", ")
+}
+
 /// The first values of a row or of parameters. Short binary ones are most likely integers.
-fn values(mut input: &[u8]) -> String {
+fn some_values(mut input: &[u8], (most, longest): (u64, usize)) -> Vec<String> {
     let (count, mut shown) = (input.split_off(..2).map_or(0, number), Vec::new());
-    while let Some(length) = input.split_off(..4).map(number).filter(|_| (shown.len() as u64) < count.min(VALUES.0)) {
+    while let Some(length) = input.split_off(..4).map(number).filter(|_| (shown.len() as u64) < count.min(most)) {
         let is_null = length == u64::from(u32::MAX);
         let value = input.split_off(..if is_null { 0 } else { input.len().min(length as usize) }).unwrap_or_default();
         shown.push(match value {
             _ if is_null => "NULL".to_owned(),
             [] => "''".to_owned(),
-            _ if preview::is_text(value) => preview::text(value, VALUES.1),
+            _ if preview::is_text(value) => preview::text(value, longest),
             [0, ..] | [0 | 1] if length <= 8 => number(value).to_string(),
             _ => format!("<{length} bytes>"),
         });
     }
-    shown.join(", ") + if count > shown.len() as u64 { ", …" } else { "" }
+    shown.extend((count > shown.len() as u64).then(|| "…".to_owned()));
+    shown
 }
 
 /// The severity, the code and the message of an error or notice.
