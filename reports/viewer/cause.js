@@ -24,11 +24,6 @@ function splitStory(story) {
   return { lead: story.slice(0, Math.max(gap, 0)), details: story.slice(gap + 1) };
 }
 
-/** @param {Violation} violation */
-function isRace({ property }) {
-  return property.startsWith("race/");
-}
-
 class CauseView extends Pane {
   drawn = NaN;
 
@@ -56,7 +51,7 @@ function drawSequence(app, run) {
     "data-event": of.event, "data-mark": of.mark, title: [of.text, ...of.effects].join("\n"), onclick: () => app.select([run, of.event]),
   }, h("span", { class: "slot" }, of.step === null ? null : h("span", { class: "badge" }, String(of.step))), h("span", { class: "when" }, of.time), drawActors(of, lanes), drawWords(of)));
   // The statements of a race are side by side, which needs more width than the summary has.
-  const race = header.violation && isRace(header.violation) ? [h("pre", { class: "race" }, splitStory(header.violation.story).details.join("\n"))] : [];
+  const race = header.violation && isRace(header.violation) ? [drawRace(splitStory(header.violation.story).details)] : [];
   return [...race, h("div", { class: "sequence", style: `--min-lane:${LANE_WIDTHS[0]}px;--max-lane:${width}px;--lanes:${lanes.length};--rows:${rows.length}` },
     h("div", { class: "actors" }, h("span"), h("span"), h("span", { class: "names-row" }, ...lanes.map(head)),
       h("span", { class: "key" }, "Time runs down. Numbered events are decisive; ⇒ lists the effects on the receiver. Lifeline: thick = leader, dotted = paused, gap = crashed. Point at a row to read all of it.")),

@@ -163,9 +163,10 @@ export const WORLD = LANES.length - 1;
 export const ROWS = 28;
 
 /** A run with a full slice, in which every fourth row is decisive. `text` wraps each of its texts. */
-export function failure(cluster, text = (words) => words) {
+export function failure(cluster, text = (words) => words, violation = {}) {
   const encoded = encode(cluster);
   const { run } = encoded;
+  run.violation = { ...run.violation, ...violation };
   const row = (_, i) => ({
     event: run.violation.event - (ROWS - 1 - i), time: `${i}ms`, mark: i === 3 ? "crash" : i === 5 || i === 6 ? "dropped" : "event", from: i === 3 ? null : i % 3, on: [(i + 1) % 3],
     label: text(`Append${i}`), text: text(`message ${i}: term 2`), effects: [text("commit 1 → 2")],
