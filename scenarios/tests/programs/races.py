@@ -1,9 +1,11 @@
 """A threaded web application on PostgreSQL, with the standard library only.
 
-`POST /NAME` calls the route with that name. The file `fixed` beside it corrects those that race.
+`POST /NAME` calls the route with that name, and `POST /graphql` that of its mutation. Files beside it select
+variants: `fixed` corrects the routes that race, `single` leaves one worker, and `restricted` uses a plain user.
 """
 
 import http.server
+import json
 import os
 import random
 import socket
@@ -25,7 +27,16 @@ SCHEMA = """
     INSERT INTO doctors VALUES (1, true), (2, true);
     CREATE TABLE jobs (done bool);
     CREATE TABLE beats (id serial);
+    CREATE TABLE stock (items int);
+    INSERT INTO stock VALUES (1);
+    CREATE TABLE orders (buyer int PRIMARY KEY);
+    CREATE TABLE files (id int PRIMARY KEY, size int) PARTITION BY HASH (id);
+    CREATE TABLE all_files PARTITION OF files FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+    CREATE TABLE admins (id int);
+    INSERT INTO admins VALUES (1), (2);
     CREATE USER clerk;
+    ALTER TABLE wallets ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY everyone ON wallets USING (true);
     GRANT ALL ON wallets TO clerk"""
 MUTEX = threading.Lock()
 
@@ -93,6 +104,32 @@ def leave(db: Database, doctor: int) -> int:
     return 200
 
 
+def buy(db: Database, buyer: int) -> int:
+    """A repeated request is harmless, as for the quota and the administrators. Only different ones race."""
+    if db("SELECT items FROM stock" + lock()) == [0]:
+        return 409
+    if not db(f"INSERT INTO orders VALUES ({buyer}) ON CONFLICT DO NOTHING RETURNING 1"):
+        return 409
+    db("UPDATE stock SET items = items - 1")
+    return 201
+
+
+def upload(db: Database, file: int) -> int:
+    if IS_FIXED:
+        db("LOCK files")
+    if sum(db(f"SELECT size FROM files WHERE id <> {file}")) + 6 > 10:
+        return 413
+    db(f"INSERT INTO files VALUES ({file}, 6) ON CONFLICT DO NOTHING")
+    return 201
+
+
+def demote(db: Database, admin: int) -> int:
+    if db("SELECT id FROM admins ORDER BY id" + lock()) == [admin]:
+        return 403
+    db(f"DELETE FROM admins WHERE id = {admin}")
+    return 204
+
+
 def transfer(db: Database, source: int, target: int) -> int:
     changes = [(source, -1), (target, 1)]
     for wallet, change in sorted(changes) if IS_FIXED else changes:
@@ -122,6 +159,16 @@ def with_mutex(db: Database) -> int:
     with MUTEX:
         pay(db, "")
         db("COMMIT")
+    return 200
+
+
+def with_shared_connection(_: Database) -> int:
+    """The requests take turns on one connection, for one statement at a time."""
+    with MUTEX:
+        [balance] = SHARED("SELECT balance FROM wallets WHERE id = 1")
+    time.sleep(0.1)
+    with MUTEX:
+        SHARED(f"UPDATE wallets SET balance = {balance - 3} WHERE id = 1")
     return 200
 
 
@@ -165,6 +212,14 @@ ROUTES: dict[str, Callable[[Database], int]] = {
     "delete": delete,
     "leave-day": lambda db: leave(db, 1),
     "leave-night": lambda db: leave(db, 2),
+    "buy-ann": lambda db: buy(db, 1),
+    "buy-bob": lambda db: buy(db, 2),
+    "upload-song": lambda db: upload(db, 1),
+    "upload-film": lambda db: upload(db, 2),
+    "demote-ann": lambda db: demote(db, 1),
+    "demote-bob": lambda db: demote(db, 2),
+    "forbidden": lambda _: 403,
+    "shared": with_shared_connection,
     "lend": lambda db: transfer(db, 1, 2),
     "repay": lambda db: transfer(db, 2, 1),
     "optimistic": optimistic,
@@ -180,20 +235,24 @@ ROUTES: dict[str, Callable[[Database], int]] = {
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         db = Database("clerk" if os.path.exists("restricted") else "app")
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         try:
             db("BEGIN")
-            status = ROUTES[self.path[1:]](db)
+            status = ROUTES[json.loads(body)["query"].split()[2] if body else self.path[1:]](db)
             db("COMMIT")
         except DatabaseError:
             status = 500
-        self.send_response(status)
+        self.send_response(200 if body else status)
         self.end_headers()
+        if body:
+            self.wfile.write(json.dumps({"errors": [status] if status >= 400 else None}).encode())
 
 
-if not Database()("SELECT 1 FROM pg_tables WHERE tablename = 'wallets'"):
-    Database()(SCHEMA)
+SHARED = Database()
+if not SHARED("SELECT 1 FROM pg_tables WHERE tablename = 'wallets'"):
+    SHARED(SCHEMA)
 if os.path.exists("worker"):
     threading.Thread(target=work, daemon=True).start()
-server = http.server.ThreadingHTTPServer(("", 8000), Handler)
+server = (http.server.HTTPServer if os.path.exists("single") else http.server.ThreadingHTTPServer)(("", 8000), Handler)
 print("ready", flush=True)
 server.serve_forever()

@@ -7,6 +7,8 @@ use serde_json::Value;
 use super::project::{Project, assert_has, case_of};
 use crate::common::{file, folder};
 
+const HUNT: &str = "hunt s.toml --from=0 --runs=99 -j1";
+
 /// Returns the directory of the host's PostgreSQL.
 fn binaries() -> String {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
@@ -33,15 +35,21 @@ impl Application {
         Application(project)
     }
 
-    /// Writes `s.toml`, whose suite calls these routes. `keys` go into `[program.test]`.
+    /// Writes `s.toml`, whose suite calls these routes. `+NAME` is a mutation in GraphQL. `keys`
+    /// go into `[program.test]`.
     pub(crate) fn call(&self, routes: &[&str], keys: &str) -> &Project {
-        let (bin, urls) = (binaries(), String::from_iter(routes.iter().map(|route| format!(" api:8000/{route}"))));
+        let request = |route: &&str| match route.strip_prefix('+') {
+            Some(name) => format!(r#"-sS api:8000/graphql -d '{{"query": "mutation {{ {name} }}"}}'"#),
+            None => format!("-sSX POST api:8000/{route}"),
+        };
+        let (bin, requests) = (binaries(), Vec::from_iter(routes.iter().map(request)));
+        file(&self.0.0, "requests.sh", &format!("exec curl {}", requests.join(" --next ")));
         let scenario = format!(
             "protocol = 'program'\nduration = '3s'\nswarm.without = ['patterns', 'requests']
 [program.groups.db]\nrole = 'service'\nsetup = 'tar xmf pg.tar -C /data'\nlog.ready = 'ready to accept'
 command = '{bin}/postgres -D /data/pg -k /tmp -h * -c shared_buffers=2MB -c autovacuum=off'
 [program.groups.api]\nrole = 'service'\ncommand = '/usr/bin/python3 -SB races.py'\nlog.ready = '^ready'
-depends-on.db = 'healthy'\n[program.test]\nsuite = 'curl -sSX POST{urls}'\n{keys}\n"
+depends-on.db = 'healthy'\n[program.test]\nsuite = 'sh requests.sh'\n{keys}\n"
         );
         file(&self.0.0, "s.toml", &scenario);
         &self.0
@@ -60,10 +68,11 @@ fn a_lost_update_is_found_explained_and_fixed() {
     let application = Application::new("fix");
     let (hunted, project) = (application.hunt(&["pay"], 0, 1), &application.0);
     let case = case_of(&hunted["found"][0]);
-    let summary = "`POST /pay` twice at once: wallets.balance is 7; one after the other, it is 4";
+    let summary = "`POST /pay` twice at once: both succeed, but one change is lost: wallets.balance is 7; one after the other, it is 4";
     let details = [
         "+1 wallets: balance = 7",
-        "| UPDATE wallets SET",
+        "first │ [stale read] SELECT balance FROM wallets WHERE id = 1 │ → SELECT 1: balance = 10",
+        "second │ [conflicting write] UPDATE wallets SET",
         "masked, because they vary: wallets.at",
         "concurrent request",
         "pair has ended). The check fails here",
@@ -80,6 +89,8 @@ fn a_lost_update_is_found_explained_and_fixed() {
     // A build that no longer writes has no race, but no fix either.
     file(&project.0, "races.py", &include_str!("races.py").replace("pay(db, lock())", "404"));
     assert!(!project.command(&["regress", "run"]).stdout.contains(" fixed"));
+    file(&project.0, "races.py", &include_str!("races.py").replace("pay(db, lock())", "with_mutex(db)"));
+    assert_eq!(project.json("regress run", 1)["cases"][0]["result"], "fixed");
     file(&project.0, "races.py", include_str!("races.py"));
     file(&project.0, "fixed", "");
     assert_has(&project.expect(&["regress", "run"], 1), &[" fixed"]);
@@ -91,12 +102,17 @@ fn a_held_statement_is_named_and_the_ignore_list_applies() {
     let application = Application::new("keys");
     let race = "race = { first = 'POST /pay', second = 'POST /pay', hold = 'UPDATE wallets' }";
     let replay = |keys: &str, code| application.call(&["pay"], keys).expect(&["replay", "s.toml", "--seed=0"], code);
-    assert_has(&replay(race, 1), &["the second ran before the first one's `UPDATE wallets`", "(held) UPDATE wallets"]);
+    assert_has(
+        &replay(race, 1),
+        &["the second ran before the first one's `UPDATE wallets`", "[held, conflicting write] UPDATE wallets"],
+    );
     assert_has(&replay(&race.replace("hold = 'UPDATE wallets'", "hold-nth = 2"), 2), &["`hold-nth` needs `hold`"]);
 
-    let project = application.call(&["pay", "register"], "ignore-races = ['wallets.balance', '/register', 'walets']");
-    let report = project.expect(&["hunt", "s.toml", "--from=0", "--runs=99", "-j1"], 0);
-    let ignored = "races in the entries of `ignore-races`; these are /register, wallets.balance";
+    let project =
+        application.call(&["pay", "register"], "ignore-races = ['wallets.balance', '/register', 'walets', 'files']");
+    let report = project.json(HUNT, 0).to_string();
+    assert!(!report.contains("`files` in"), "a partitioned table is known: {report}");
+    let ignored = "these are /register, wallets.balance";
     assert_has(
         &report,
         &["1 of 1 pair of concurrent requests tried, none failed", ignored, "`walets` in `ignore-races` matches no"],
@@ -112,13 +128,11 @@ fn a_hold_outlasts_a_slow_request_and_a_refusal_may_be_counted() {
         let race = format!("race = {{ first = 'POST /{first}', second = 'POST /{second}', {hold} }}");
         application.call(routes, &race).expect(&["run", "s.toml", "--seed=0"], code)
     };
-    assert_has(&run(&["pay", "slow"], "hold = 'UPDATE wallets'", 1), &["is 7; one after the other, it is 107"]);
-    file(&application.0.0, "restricted", "");
-    let remarks = [
-        "the refused request has written to wallets",
-        "grant it `SELECT` on beats, comments",
-        "1 of 1 properties evaluated",
-    ];
+    assert_has(
+        &run(&["pay", "slow"], "hold = 'UPDATE wallets'", 1),
+        &["`POST /slow` succeeds with 200, but its change is lost", "is 7; one after the other, it is 107"],
+    );
+    let remarks = ["the refused request has written to wallets", "1 of 1 properties evaluated"];
     assert_has(&run(&["counted"], "hold = 'UPDATE wallets', hold-nth = 2", 0), &remarks);
 }
 
@@ -129,8 +143,63 @@ fn a_hunt_says_why_it_cannot_read_the_tables() {
     let project = application.call(&["pay"], "");
     let scenario = fs::read_to_string(project.0.join("s.toml")).expect("the scenario");
     file(&project.0, "s.toml", &scenario.replace("-h *", "-h {ip}"));
-    let report = project.expect(&["hunt", "s.toml", "--from=0", "--runs=99", "-j1"], 4);
-    assert_has(&report, &["the tables of db cannot be read: `psql` exited with code 2", "1 undecided"]);
+    let report = project.json(HUNT, 4).to_string();
+    assert_has(&report, &["the tables of db cannot be read: `psql` exited with code 2", "1 inconclusive"]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn hidden_tables_are_read_as_their_owner_or_reported() {
+    let application = Application::new("roles");
+    let project = application.call(&["pay"], "race = { first = 'POST /pay', second = 'POST /pay', hold = 'COMMIT' }");
+    file(&project.0, "restricted", "");
+    assert_eq!(project.json("run s.toml --seed=0", 1)["scenarios"][0]["violations"][0]["signature"], "race/state");
+
+    let without_owner =
+        include_str!("races.py").replace("SHARED(SCHEMA)", "SHARED(SCHEMA + '; ALTER USER app NOLOGIN')");
+    file(&project.0, "races.py", &without_owner);
+    assert_has(
+        &project.json("run s.toml --seed=0", 4).to_string(),
+        &["`SELECT` on admins", "no compared table changes"],
+    );
+}
+
+#[test]
+#[ignore = "nightly"]
+fn one_worker_is_no_pass_and_one_connection_hides_no_race() {
+    let application = Application::new("queued");
+    assert_eq!(application.hunt(&["shared"], 0, 1)["found"][0]["signature"], "race/state");
+    file(&application.0.0, "single", "");
+    let gaps = ["queued-requests", "1 not tested", "unpaired-requests", "`POST /forbidden` (403)"];
+    assert_has(&application.hunt(&["pay", "forbidden"], 0, 4).to_string(), &gaps);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn each_operation_has_its_own_case_and_an_error_in_the_body_refuses() {
+    let application = Application::new("graphql");
+    let hunted = application.call(&["+pay", "+register", "+optimistic"], "").json(HUNT, 1);
+    let causes = Vec::from_iter(hunted["found"].as_array().expect("a list").iter().map(|found| found["cause"].clone()));
+    assert_eq!(causes, ["`POST /graphql pay` twice at once", "`POST /graphql register` twice at once"]);
+    assert_has(&hunted.to_string(), &["race-to-review", "200 and 200 with an error"]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn an_encrypted_connection_is_named_as_the_obstacle() {
+    let application = Application::new("tls");
+    let project = application.call(&["pay"], "");
+    let setup = "tar xmf pg.tar -C /data; cd /data/pg; echo ssl = on >>postgresql.conf; echo '[req]' >req.conf
+        openssl req -config req.conf -x509 -newkey ed25519 -nodes -subj /CN=db -keyout server.key -out server.crt";
+    file(&project.0, "tls.sh", setup);
+    let scenario = fs::read_to_string(project.0.join("s.toml")).expect("the scenario");
+    file(&project.0, "s.toml", &scenario.replace("tar xmf pg.tar -C /data", "sh tls.sh"));
+    let upgrade = "5432)); import ssl; self.socket.sendall(struct.pack('!II', 8, 80877103)); self.socket.recv(1); \
+        self.socket = ssl.SSLContext().wrap_socket(self.socket)";
+    // As in a pool, the only connection precedes the suite.
+    let pooled = include_str!("races.py").replace("db = Database(\"clerk\"", "db = SHARED or (\"clerk\"");
+    file(&project.0, "races.py", &pooled.replace("5432))", upgrade));
+    assert_has(&project.json(HUNT, 4).to_string(), &["untested-races", "sslmode=disable"]);
 }
 
 #[test]

@@ -7,9 +7,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use shaketable_sim::param::{Args, Value};
-use shaketable_verdicts::races::{Masks, TrialResult};
+use shaketable_verdicts::races::{Masks, Status, TrialResult};
 
-pub(crate) use plan::{all_trials, trials_like};
+pub(crate) use plan::{all_trials, dependent_pairs, overlap, trials_like, unpaired};
 
 /// The keys of `[program.test]`.
 pub(crate) const RACE: &str = "race";
@@ -19,7 +19,7 @@ pub(crate) const IGNORE_RACES: &str = "ignore-races";
 pub(crate) const ANY_TABLE: &str = "*";
 
 /// The n-th request or statement of a kind, from 1.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Nth {
     pub(crate) kind: String,
     pub(crate) nth: u64,
@@ -58,12 +58,49 @@ pub(crate) struct Statement {
     pub(crate) locks: bool,
 }
 
-/// An HTTP request of the suite that has written to PostgreSQL.
-#[derive(Clone, Debug)]
+impl Statement {
+    pub(crate) fn tables(&self) -> impl Iterator<Item = &String> {
+        self.reads.union(&self.writes)
+    }
+
+    pub(crate) fn is_commit(&self) -> bool {
+        ["COMMIT", "END"].contains(&self.kind.as_str())
+    }
+
+    /// A small letter reads its table, a capital writes it, and a full stop commits.
+    #[cfg(test)]
+    pub(crate) fn of_letter(letter: char) -> Statement {
+        let (kind, tables) = (letter.to_string(), BTreeSet::from([letter.to_ascii_lowercase().to_string()]));
+        match letter {
+            '.' => Statement { kind: "COMMIT".to_owned(), ..Statement::default() },
+            'a'..='z' => Statement { kind, reads: tables, ..Statement::default() },
+            _ => Statement { kind, writes: tables, ..Statement::default() },
+        }
+    }
+}
+
+/// An HTTP request of the suite that has written to PostgreSQL, or that may write in another state.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Writer {
     pub(crate) after_test: String,
+    /// Its kind ends with its operation, if it has one in GraphQL or JSON-RPC.
     pub(crate) name: Nth,
+    /// Its name among all requests of its route, whatever their operations.
+    pub(crate) on_route: Nth,
+    /// The number of the suite's segment with which it begins.
+    pub(crate) position: u64,
+    /// The positions of the requests from whose responses it has a token.
+    pub(crate) needs: BTreeSet<u64>,
+    pub(crate) status: Status,
+    pub(crate) has_written: bool,
     pub(crate) statements: Vec<Statement>,
+}
+
+impl Writer {
+    /// Returns the names by which a scenario can select it.
+    pub(crate) fn names(&self) -> [&Nth; 2] {
+        [&self.name, &self.on_route]
+    }
 }
 
 /// The result of a trial.
@@ -149,8 +186,15 @@ pub(crate) fn ignored(program: &Args) -> (Vec<String>, Vec<String>) {
 }
 
 /// Returns whether a route selects a kind of request. Its method is optional, and a final `**`
-/// matches any rest.
+/// matches any rest. A route without an operation selects all of them.
 pub(crate) fn is_on_route(kind: &str, route: &str) -> bool {
     let name = kind.split_once(' ').filter(|_| route.starts_with('/')).map_or(kind, |(_, path)| path);
-    route.strip_suffix("**").map_or(name == route, |prefix| name.starts_with(prefix))
+    let is_named = name.strip_prefix(route).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
+    route.strip_suffix("**").map_or(is_named, |prefix| name.starts_with(prefix))
+}
+
+#[test]
+fn a_route_selects_one_operation_or_all() {
+    let routes = ["POST /rpc", "/rpc pay", "/r**", "/rpc tag", "/rp"];
+    assert_eq!(routes.map(|route| is_on_route("POST /rpc pay", route)), [true, true, true, false, false]);
 }

@@ -1,4 +1,4 @@
-//! Pairs the requests that write, and selects the statements to hold.
+//! Pairs the requests that conflict, and selects the statements to hold.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,11 @@ use super::{ANY_TABLE, Hold, Nth, Pair, RaceTrial, Statement, Writer};
 /// A request is paired with this many of the next writers. Later ones mostly need their results.
 const NEIGHBORS: usize = 2;
 
-fn overlap(one: &BTreeSet<String>, other: &BTreeSet<String>) -> bool {
+/// The number of holds that a likely pair tries before the other pairs begin. A further hold costs
+/// one run, and a further pair also needs its control runs.
+const HEAD_START: usize = 2;
+
+pub(crate) fn overlap(one: &BTreeSet<String>, other: &BTreeSet<String>) -> bool {
     one.iter().any(|own| other.iter().any(|table| own == table || own == ANY_TABLE || table == ANY_TABLE))
 }
 
@@ -26,7 +30,7 @@ impl Writer {
         let (mut writes, mut reads, mut is_dirty) = (Vec::new(), Vec::new(), false);
         let last_write = self.statements.iter().rposition(|statement| !statement.writes.is_empty());
         for (index, statement) in self.statements.iter().enumerate() {
-            let commits = is_dirty && ["COMMIT", "END"].contains(&statement.kind.as_str());
+            let commits = is_dirty && statement.is_commit();
             let conflicts = other.conflicts_with(statement);
             is_dirty = (is_dirty || conflicts) && !commits;
             let nth = self.statements[..=index].iter().filter(|earlier| earlier.kind == statement.kind).count();
@@ -41,48 +45,121 @@ impl Writer {
         }
         writes.into_iter().chain(reads.into_iter().skip(1)).collect()
     }
+
+    /// Returns whether one conflicting statement may check, write and commit, so that no hold can
+    /// separate these steps.
+    fn may_race_within_statement(&self, other: &Writer) -> bool {
+        let mut after_last_commit = self.statements.iter().rev().take_while(|statement| !statement.is_commit());
+        after_last_commit.any(|statement| {
+            let checks = !statement.reads.is_empty() || statement.writes.contains(ANY_TABLE);
+            checks && !statement.writes.is_empty() && other.conflicts_with(statement)
+        })
+    }
+
+    fn is_refused(&self) -> bool {
+        !self.status.is_success()
+    }
 }
 
-/// Returns the trial without a hold, and then the holds of both requests in turn.
-fn trials(first: &Writer, second: &Writer) -> Vec<RaceTrial> {
-    let pair = Pair { after_test: first.after_test.clone(), requests: [first.name.clone(), second.name.clone()] };
+/// Returns the holds of both requests in turn.
+fn holds(first: &Writer, second: &Writer) -> Vec<Hold> {
     let sides = [(false, first.holds(second)), (true, second.holds(first))];
     let mut holds = Vec::new();
-    for (is_of_second, statements) in sides.into_iter().take(if pair.is_symmetric() { 1 } else { 2 }) {
+    for (is_of_second, statements) in sides.into_iter().take(if first.position == second.position { 1 } else { 2 }) {
         holds.extend(statements.into_iter().map(|statement| Hold { is_of_second, statement }).enumerate());
     }
     holds.compact_sort_by_key(|(rank, _)| *rank);
-    let holds = [None].into_iter().chain(holds.into_iter().map(|(_, hold)| Some(hold)));
-    holds.map(|hold| RaceTrial { pair: pair.clone(), hold }).collect()
+    holds.into_iter().map(|(_, hold)| hold).collect()
+}
+
+/// Returns the requests that may race with the first of these, beginning with itself. Each comes
+/// with the number of writers between the two.
+fn partners<'a>(requests: impl Iterator<Item = &'a Writer>) -> Vec<(&'a Writer, usize)> {
+    let (mut requests, mut partners, mut between) = (requests.peekable(), Vec::new(), 0);
+    let Some(&first) = requests.peek() else { return partners };
+    for next in requests.take_while(|next| next.after_test == first.after_test) {
+        // The first may have kept the next from writing, or the next may admit a refused first.
+        if first.has_written || (first.is_refused() && next.has_written) {
+            partners.push((next, between));
+        }
+        between += usize::from(next.has_written && next.position != first.position);
+        if between == NEIGHBORS {
+            break;
+        }
+    }
+    partners
+}
+
+/// Two requests that conflict.
+struct Candidate<'a> {
+    requests: [&'a Writer; 2],
+    holds: Vec<Hold>,
+    /// Whether it is one request twice, or a write and the refusal that it has probably caused.
+    is_likely: bool,
+    /// Whether no client can send the second request before the response to the first.
+    is_dependent: bool,
+}
+
+fn candidates(writers: &[Writer]) -> impl Iterator<Item = Candidate<'_>> {
+    let all = writers.iter().enumerate().flat_map(|(index, first)| {
+        partners(writers[index..].iter()).into_iter().map(move |(second, between)| Candidate {
+            requests: [first, second],
+            holds: holds(first, second),
+            is_likely: first.position == second.position || (between == 0 && second.is_refused()),
+            is_dependent: second.needs.contains(&first.position),
+        })
+    });
+    all.filter(|candidate| !candidate.holds.is_empty())
+}
+
+/// Returns the number of conflicting pairs that [`all_trials`] skips.
+pub(crate) fn dependent_pairs(writers: &[Writer]) -> usize {
+    candidates(writers).filter(|candidate| candidate.is_dependent).count()
+}
+
+/// Returns the requests that are in none of [`all_trials`].
+pub(crate) fn unpaired(writers: &[Writer]) -> impl Iterator<Item = &Writer> {
+    let pairs = candidates(writers).filter(|candidate| !candidate.is_dependent);
+    let paired = BTreeSet::from_iter(pairs.flat_map(|pair| pair.requests).map(|request| request.position));
+    writers.iter().filter(move |writer| !paired.contains(&writer.position))
 }
 
 /// Returns the trials of the pairs that have the same kinds of requests as this one, in any test.
+/// Each pair is also sent at once, because a change may only have hidden the race from the holds.
 pub(crate) fn trials_like(pair: &Pair, writers: &[Writer]) -> Vec<RaceTrial> {
+    let name = |writer: &Writer, index: usize| {
+        writer.names().into_iter().find(|name| name.kind == pair.requests[index].kind).cloned()
+    };
     let mut all = Vec::new();
-    for (index, first) in writers.iter().enumerate().filter(|(_, first)| first.name.kind == pair.requests[0].kind) {
-        let is_partner =
-            |next: &&Writer| next.after_test == first.after_test && next.name.kind == pair.requests[1].kind;
-        let partners = if pair.is_symmetric() { &writers[index..=index] } else { &writers[index + 1..] };
-        all.extend(partners.iter().filter(is_partner).take(NEIGHBORS).flat_map(|second| trials(first, second)));
+    for (index, first) in writers.iter().enumerate().filter(|(_, first)| name(first, 0).is_some()) {
+        let later = writers[index + 1..].iter().filter(|next| name(next, 1).is_some());
+        for (second, _) in partners([first].into_iter().chain(later)) {
+            let Some(requests) = name(first, 0).zip(name(second, 1)) else { continue };
+            let own = Pair { after_test: first.after_test.clone(), requests: requests.into() };
+            let is_possible = own == *pair || !second.needs.contains(&first.position);
+            if is_possible && (first.position == second.position) == pair.is_symmetric() {
+                let holds = [None].into_iter().chain(holds(first, second).into_iter().map(Some));
+                all.extend(holds.map(|hold| RaceTrial { pair: own.clone(), hold }));
+            }
+        }
     }
     all
 }
 
-/// Returns the trials of all conflicting pairs. Each pair has its turn before any has another, and
-/// one that repeats the kinds and the statements of an earlier pair comes after all others.
+/// Returns the trials of all conflicting pairs, the likeliest first: each request against itself,
+/// held at its first write. A pair that repeats the kinds and the statements of an earlier one
+/// comes after all others.
 pub(crate) fn all_trials(writers: &[Writer]) -> Vec<RaceTrial> {
     let (mut all, mut shapes) = (Vec::new(), BTreeSet::new());
-    for (index, first) in writers.iter().enumerate() {
-        let nearby = writers[index..].iter().take(1 + NEIGHBORS).filter(|next| next.after_test == first.after_test);
-        for (distance, second) in nearby.enumerate() {
-            let own = trials(first, second);
-            if own.len() > 1 {
-                let shape = [first, second].map(|writer| (&writer.name.kind, &writer.statements));
-                let is_repeated = !shapes.insert((shape, distance == 0));
-                // A request with itself needs half of the control runs.
-                let rank = |round: usize| (is_repeated, round, round == 0 && distance > 0);
-                all.extend(own.into_iter().enumerate().map(|(round, trial)| (rank(round), trial)));
-            }
+    for Candidate { requests, holds, is_likely, .. } in candidates(writers).filter(|it| !it.is_dependent) {
+        let [first, second] = requests;
+        let pair = Pair { after_test: first.after_test.clone(), requests: requests.map(|it| it.name.clone()) };
+        let shape = requests.map(|writer| (&writer.name.kind, &writer.statements));
+        let is_repeated = !shapes.insert((shape, is_likely, pair.is_symmetric()));
+        let delay = if is_likely { 0 } else { HEAD_START };
+        let unheld = first.may_race_within_statement(second) || second.may_race_within_statement(first);
+        for (round, hold) in holds.into_iter().map(Some).chain(unheld.then_some(None)).enumerate() {
+            all.push(((is_repeated, round + delay, !pair.is_symmetric()), RaceTrial { pair: pair.clone(), hold }));
         }
     }
     all.compact_sort_by_key(|(rank, _)| *rank);
@@ -91,20 +168,23 @@ pub(crate) fn all_trials(writers: &[Writer]) -> Vec<RaceTrial> {
 
 #[cfg(test)]
 mod tests {
+    use shaketable_verdicts::races::Status;
+
     use super::*;
 
-    /// Reads a statement from each letter: a small one reads its table, and a capital writes it.
+    /// Each letter is a statement. A final `!` refuses, and a final `^` needs the first response.
     fn writer((index, letters): (usize, &&str)) -> Writer {
-        let statement = |letter: char| {
-            let (kind, tables) = (letter.to_string(), BTreeSet::from([letter.to_ascii_lowercase().to_string()]));
-            match letter {
-                '.' => Statement { kind: "COMMIT".to_owned(), ..Statement::default() },
-                'a'..='z' => Statement { kind, reads: tables, ..Statement::default() },
-                _ => Statement { kind, writes: tables, ..Statement::default() },
-            }
-        };
-        let name = Nth { kind: "POST /".to_owned(), nth: index as u64 };
-        Writer { after_test: String::new(), name, statements: letters.chars().map(statement).collect() }
+        let statements = Vec::from_iter(letters.trim_end_matches(['!', '^']).chars().map(Statement::of_letter));
+        Writer {
+            after_test: String::new(),
+            name: Nth { kind: "POST / pay".to_owned(), nth: index as u64 },
+            on_route: Nth { kind: "POST /".to_owned(), nth: index as u64 },
+            position: index as u64,
+            needs: letters.ends_with('^').then_some(0).into_iter().collect(),
+            status: Status::Code(if letters.ends_with('!') { 409 } else { 200 }),
+            has_written: statements.iter().any(|statement| !statement.writes.is_empty()),
+            statements,
+        }
     }
 
     fn planned(requests: &[&str]) -> String {
@@ -120,8 +200,8 @@ mod tests {
 
     #[test]
     fn each_conflicting_write_and_its_commit_is_held() {
-        assert_eq!(planned(&["a.AA.b."]), "00 00:0A1 00:0A2 00:0COMMIT2");
-        assert_eq!(planned(&["aaAa"]), "00 00:0A1 00:0a2");
+        assert_eq!(planned(&["a.AA.b."]), "00:0A1 00:0A2 00:0COMMIT2");
+        assert_eq!(planned(&["aaAa"]), "00:0A1 00:0a2");
     }
 
     #[test]
@@ -132,12 +212,32 @@ mod tests {
             trials_like(&Pair { after_test: "gone".to_owned(), requests }, &writers).len()
         };
         assert_eq!([count("POST /", [7, 7]), count("POST /", [7, 8]), count("PUT /", [0, 0])], [4, 3, 0]);
+        assert_eq!([count("POST / pay", [7, 7]), count("POST / tag", [7, 7])], [4, 0]);
     }
 
     #[test]
-    fn every_pair_runs_at_once_before_any_hold() {
-        assert_eq!(planned(&["bA", "B", "C"]), "00 11 22 01 00:0A1 01:1B1 11:0B1 22:0C1");
-        assert_eq!(planned(&["A", "A"]), "00 01 00:0A1 01:0A1 01:1A1 11 11:0A1");
-        assert!(planned(&["A", "*"]).contains("01 "));
+    fn each_request_first_meets_itself_at_its_first_write() {
+        assert_eq!(planned(&["bA.", "B", "C"]), "00:0A1 11:0B1 22:0C1 00:0COMMIT1 01:1B1");
+        assert_eq!(planned(&["A", "A"]), "00:0A1 01:0A1 01:1A1 11:0A1");
+    }
+
+    #[test]
+    fn only_a_statement_that_checks_and_commits_needs_a_trial_without_a_hold() {
+        assert_eq!([planned(&["*"]), planned(&["*."])], ["00:0*1 00", "00:0*1 00:0COMMIT1"]);
+    }
+
+    #[test]
+    fn a_request_without_a_write_is_paired_with_the_writers_of_its_tables() {
+        assert_eq!(planned(&["aA", "aA", "a!"]), "00:0A1 12:0A1 01:0A1 02:0A1 01:1A1 11:0A1");
+        assert_eq!(planned(&["a", "a!", "A", "a"]), "22:0A1 12:1A1 23:0A1");
+        assert!(planned(&["A", "b!", "b!", "A"]).contains("03:"), "it displaces no writer");
+    }
+
+    #[test]
+    fn skipped_pairs_and_requests_are_counted() {
+        assert_eq!(planned(&["A", "aA^"]), "00:0A1 11:0A1");
+        let writers = Vec::from_iter(["A", "a^", "b!", "a!"].iter().enumerate().map(writer));
+        assert_eq!(dependent_pairs(&writers), 1);
+        assert_eq!(Vec::from_iter(unpaired(&writers).map(|writer| writer.position)), [1, 2]);
     }
 }

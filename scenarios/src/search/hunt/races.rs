@@ -1,6 +1,7 @@
 //! The progress of a hunt through the pairs of requests that it sends at once.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZero;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::counted;
@@ -8,18 +9,24 @@ use shaketable_verdicts::races::pair_result;
 use shaketable_verdicts::trials::{List, Observation, State};
 
 use super::trial_result::TrialRun;
-use crate::runtime::races::{Pair, RaceTrial, Writer, all_trials};
+use crate::runtime::races::{Pair, RaceTrial, Writer, all_trials, dependent_pairs};
 use crate::runtime::requests::RequestReport;
 use crate::sweep::shards::Shard;
 
 /// Bounds the size of a hunt's state.
 const MAX_TRIALS: usize = 4_000;
 
+/// The most untested pairs that the progress names.
+const MAX_NAMED: usize = 3;
+
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RaceList {
     trials: List<RaceTrial>,
     /// The number of trials beyond the limit.
     omitted: usize,
+    /// The number of pairs without trials, because one request has a token from the other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    dependent: Option<NonZero<usize>>,
     /// The masked columns, and the tables that change while idle.
     varying: BTreeSet<String>,
     busy: BTreeSet<String>,
@@ -29,7 +36,8 @@ impl RaceList {
     pub(super) fn new(writers: &[Writer]) -> RaceList {
         let all = all_trials(writers);
         let omitted = all.len().saturating_sub(MAX_TRIALS);
-        RaceList { trials: all.into_iter().take(MAX_TRIALS).collect(), omitted, ..RaceList::default() }
+        let dependent = NonZero::new(dependent_pairs(writers));
+        RaceList { trials: all.into_iter().take(MAX_TRIALS).collect(), omitted, dependent, ..RaceList::default() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -37,12 +45,30 @@ impl RaceList {
     }
 
     /// Returns the trials that a shard has yet to run. A pair that has failed has its result, and
-    /// so has one whose requests cannot be sent at once.
+    /// so has one whose requests cannot be sent at once. A shard owns whole pairs, because their
+    /// trials share control runs.
     pub(super) fn pending(&self, shard: Shard) -> impl Iterator<Item = &RaceTrial> {
-        let dependent = self.trials.at(&[State::Inapplicable]).filter(|trial| trial.hold.is_none());
-        let decided = BTreeSet::from_iter(self.trials.at(&[State::Failed]).chain(dependent).map(|trial| &trial.pair));
-        let own = self.trials.all().iter().enumerate().filter(move |(index, _)| shard.owns(*index));
-        own.filter_map(move |(_, (trial, state))| (state.is_open() && !decided.contains(&trial.pair)).then_some(trial))
+        let is_open = |results: &[State]| !matches!(pair_result(results), Some(State::Failed | State::Inapplicable));
+        let pairs = self.pairs().into_iter().enumerate();
+        let own = pairs.filter_map(|(index, (pair, results))| (shard.owns(index) && is_open(&results)).then_some(pair));
+        let own = BTreeSet::from_iter(own);
+        let all = self.trials.all().iter();
+        all.filter_map(move |(trial, state)| (state.is_open() && own.contains(&trial.pair)).then_some(trial))
+    }
+
+    /// Returns whether the pair of a trial has had another.
+    pub(super) fn has_tried(&self, trial: &RaceTrial) -> bool {
+        self.trials.all().iter().any(|(other, state)| other.pair == trial.pair && !state.is_open())
+    }
+
+    /// Adds the trial without a hold after this one. A held statement also stops the other request
+    /// if they share one connection, on which their statements could otherwise alternate.
+    fn add_unheld(&mut self, after: &RaceTrial) {
+        let unheld = RaceTrial { pair: after.pair.clone(), hold: None };
+        let index = |wanted: &RaceTrial| self.trials.all().iter().position(|(trial, _)| trial == wanted);
+        if let (Some(index), None) = (index(after), index(&unheld)) {
+            self.trials.insert(index + 1, unheld);
+        }
     }
 
     pub(super) fn record(&mut self, trial: &RaceTrial, ran: TrialRun<'_>) {
@@ -52,6 +78,9 @@ impl RaceList {
         let Some(report) = report else { return };
         self.varying.extend(report.masks.varying.iter().cloned());
         self.busy.extend(report.masks.busy.iter().cloned());
+        if report.result.is_queued {
+            self.add_unheld(trial);
+        }
         if report.is_hopeless {
             for other in Vec::from_iter(self.pending(Shard::WHOLE).cloned()) {
                 self.trials.record(&[(&other, Observation::Undecided)], true);
@@ -62,6 +91,7 @@ impl RaceList {
     pub(super) fn merge(&mut self, other: RaceList) {
         self.trials.merge(other.trials);
         self.omitted = self.omitted.max(other.omitted);
+        self.dependent = self.dependent.max(other.dependent);
         self.varying.extend(other.varying);
         self.busy.extend(other.busy);
     }
@@ -87,17 +117,25 @@ impl RaceList {
     }
 
     pub(super) fn progress(&self) -> String {
-        use State::{Failed, Inapplicable, ToReview, Undecided};
+        use State::{Failed, Inapplicable, ToReview, Unchecked, Undecided};
         let (pairs, (tried, all)) = (self.pairs(), self.counts());
         let count = |state| pairs.values().filter(|results| pair_result(results) == Some(state)).count();
         let failed = if count(Failed) == 0 { "none".to_owned() } else { count(Failed).to_string() };
         let mut text =
             format!("{tried} of {} of concurrent requests tried, {failed} failed", counted(all as u64, "pair"));
         for (state, label) in
-            [(ToReview, "to review"), (Undecided, "undecided"), (Inapplicable, "where one needs the other's result")]
+            [(ToReview, "to review"), (Undecided, "inconclusive"), (Inapplicable, "where one needs the other's result")]
         {
             text.extend((count(state) > 0).then(|| format!(", {} {label}", count(state))));
         }
+        if let untested @ 1.. = count(Unchecked) {
+            let pairs = pairs.iter().filter(|(_, results)| pair_result(results) == Some(Unchecked));
+            let names = Vec::from_iter(pairs.take(MAX_NAMED).map(|(pair, _)| pair.to_string())).join(", ");
+            text += &format!(", {untested} not tested ({names}{})", if untested > MAX_NAMED { ", …" } else { "" });
+        }
+        text.extend(
+            self.dependent.map(|pairs| format!("; {pairs} skipped, because one request needs the other's response")),
+        );
         for (trials, label) in [(self.pending(Shard::WHOLE).count(), "left"), (self.omitted, "beyond the limit")] {
             text.extend((trials > 0).then(|| format!("; {} {label}", counted(trials as u64, "trial"))));
         }

@@ -5,13 +5,17 @@ use crate::common::file;
 use crate::programs::project::assert_has;
 use crate::programs::races::Application;
 
-/// The routes of a lost update, a duplicate, an orphan, write skew and a deadlock.
-const RACES: [(&[&str], &str, &str); 5] = [
+/// The routes of a lost update, a duplicate, an orphan, write skew and a deadlock. In those of
+/// a stock, a quota and a last administrator, the second request is refused and writes nothing.
+const RACES: [(&[&str], &str, &str); 8] = [
     (&["pay"], "race/state", "wallets.balance is 7"),
     (&["register"], "race/state", "users has 1 row more"),
     (&["comment", "delete"], "race/state", "comments has 1 row more"),
     (&["leave-day", "leave-night"], "race/state", "doctors.on_call is false"),
     (&["lend", "repay"], "race/error", "deadlock detected"),
+    (&["buy-ann", "buy-bob"], "race/state", "stock.items is -1"),
+    (&["upload-song", "upload-film"], "race/state", ": files has 1 row more"),
+    (&["demote-ann", "demote-bob"], "race/state", "admins has 1 row fewer"),
 ];
 
 fn seed() -> u64 {
@@ -34,7 +38,8 @@ fn each_race_is_found_and_its_fix_passes() {
         assert_has(&application.hunt(routes, seed(), 1)["found"][0].to_string(), &[signature, text]);
     }
     file(&application.0.0, "fixed", "");
-    assert_passes(&application, &RACES.map(|(routes, ..)| routes).concat());
+    let report = assert_passes(&application, &RACES.map(|(routes, ..)| routes).concat());
+    assert!(!report.contains("queued-requests") && !report.contains("unpaired-requests"), "{report}");
 }
 
 #[test]

@@ -6,10 +6,12 @@
 
 mod result;
 mod rows;
+mod summary;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -19,13 +21,15 @@ pub use rows::{Changes, Keys, MASK, Masks, Row, is_within};
 use crate::{Evidence, Pass, Step};
 
 /// The result of one HTTP request.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub enum Status {
     /// It has not been sent.
     #[default]
     Unsent,
     /// The status of its response.
     Code(u16),
+    /// A successful status with an error in the body, which is how GraphQL and JSON-RPC refuse.
+    ErrorInBody(u16),
     /// The connection has ended without a response, or none has come in time.
     Unanswered,
 }
@@ -39,6 +43,16 @@ impl Status {
     /// Status 503 asks the client to retry (RFC 9110 §15.6.4), so it is a clean refusal.
     pub fn is_error(self) -> bool {
         matches!(self, Status::Code(500..=502 | 504..) | Status::Unanswered)
+    }
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Status::Code(code) => write!(f, "{code}"),
+            Status::ErrorInBody(code) => write!(f, "{code} with an error"),
+            Status::Unsent | Status::Unanswered => f.write_str("none"),
+        }
     }
 }
 
@@ -64,6 +78,8 @@ pub struct Execution {
     pub states: Vec<State>,
     /// The text of the two requests.
     pub inputs: String,
+    /// Whether the application has written only while a request was in progress.
+    pub is_quiet: bool,
 }
 
 /// How a serial order is executed.
@@ -90,6 +106,17 @@ pub enum Control {
     Patient,
 }
 
+/// How the two requests of a trial have met.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Overlap {
+    /// Both were at the database together.
+    Together,
+    /// One has reached the database only after the other, as with one worker or a mutex.
+    Queued,
+    /// The statement to hold was not sent.
+    Missed,
+}
+
 /// A trial: two requests whose executions were made to overlap.
 #[derive(Clone, Debug)]
 pub struct Race {
@@ -97,8 +124,8 @@ pub struct Race {
     pub is_symmetric: bool,
     /// Whether it was meant to hold a statement.
     pub has_hold: bool,
-    /// Whether the overlap was the intended one.
-    pub has_overlapped: bool,
+    /// How its requests have met.
+    pub overlap: Overlap,
     /// Its result.
     pub state: State,
     /// The tables and columns that the user ignores.
@@ -114,8 +141,12 @@ pub struct Race {
 pub enum Verdict {
     /// A serial order has the same successes and the same state.
     Serializable(Pass),
-    /// The same, but the requests have not overlapped as intended.
+    /// The same, with [`Overlap::Missed`].
     Missed,
+    /// The same, with [`Overlap::Queued`].
+    Queued,
+    /// The same, but no serial order changes a compared table, so any interleaving would pass.
+    Unchanged,
     /// The state is valid, but a request is refused that succeeds in the serial orders.
     Refused,
     /// The same, but the refused request has written to these tables. No serial order shows what
@@ -213,7 +244,8 @@ impl<'a> Specification<'a> {
         let (trial, orders) = (&self.race.state, 0..if self.race.is_symmetric { 1 } else { 2 });
         for (first, variant) in orders.clone().flat_map(|first| [(first, Variant::Same), (first, Variant::Later)]) {
             self.add(first, variant)?;
-            if let verdict @ (Verdict::Serializable(_) | Verdict::Missed) = self.compare(trial) {
+            let verdict = self.compare(trial);
+            if matches!(verdict, Verdict::Serializable(_) | Verdict::Missed | Verdict::Queued | Verdict::Unchanged) {
                 self.explain_masks()?;
                 return Ok(verdict);
             }
@@ -227,17 +259,58 @@ impl<'a> Specification<'a> {
         }
         self.require_wrong_state(trial)?;
 
-        let idle = self.idle_changes()?;
-        self.masks.busy.extend(idle.iter().flat_map(Changes::tables));
-        self.require_wrong_state(trial)?;
+        if self.may_have_jobs()? {
+            let idle = self.idle_changes()?;
+            self.masks.busy.extend(idle.iter().flat_map(Changes::tables));
+            self.require_wrong_state(trial)?;
+        }
 
         let settled = self.result(Control::Patient)?.states.last().ok_or(Step::Done(Verdict::Undecided))?;
         for variant in [Variant::Patient, Variant::OtherStartup] {
+            if variant == Variant::OtherStartup && self.has_wrong_size(trial) && self.has_wrong_size(settled) {
+                break;
+            }
             orders.clone().try_for_each(|first| self.add(first, variant))?;
             self.require_wrong_state(trial)?;
             self.require_wrong_state(settled)?;
         }
         Ok(self.writes_of_refusal(trial).map_or_else(|| self.compare(trial), Verdict::RefusedWithWrites))
+    }
+
+    fn is_quiet(&self) -> bool {
+        self.results.iter().flat_map(|(_, result)| result).all(|execution| execution.is_quiet)
+    }
+
+    /// Returns whether anything may write without a request. The patient order waits as long as the
+    /// idle control. Its tables also reveal a job within the database, which sends no statement.
+    fn may_have_jobs(&self) -> Result<bool, Interruption> {
+        let end = |variant| {
+            let execution = self.result(Control::Serial(0, variant));
+            execution.map(|execution| execution.states.last().map(|state| self.masks.apply(&state.changes)))
+        };
+        Ok(!self.is_quiet() || end(Variant::Patient)? != end(Variant::Same)?)
+    }
+
+    /// Returns whether the numbers of rows alone make a state wrong. Another start-up only masks
+    /// values, and so cannot excuse it. A new refusal may add any row, so its values matter.
+    fn has_wrong_size(&self, trial: &State) -> bool {
+        let sizes = |state: &State| self.masks.apply(&state.changes).sizes();
+        let is_valid = |state: &&&State| state.is_complete() || self.successes(state) == self.successes(trial);
+        !self.has_new_refusal(trial) && self.states.iter().filter(is_valid).all(|state| sizes(state) != sizes(trial))
+    }
+
+    /// Returns whether a request is refused without an error, unlike in any serial order.
+    fn has_new_refusal(&self, trial: &State) -> bool {
+        let own = self.successes(trial);
+        own != [true; 2]
+            && !trial.statuses.iter().any(|status| status.is_error())
+            && !self.states.iter().any(|state| state.is_complete() && self.successes(state) == own)
+    }
+
+    /// Returns whether a serial order changes data that the user does not ignore.
+    fn has_visible_change(&self) -> bool {
+        let masks = Masks { ignored: self.masks.ignored.clone(), ..Masks::default() };
+        self.states.iter().any(|state| masks.apply(&state.changes) != Changes::default())
     }
 
     /// Returns the changes without a request, except those that the user ignores.
@@ -248,8 +321,9 @@ impl<'a> Specification<'a> {
 
     /// Marks a table as busy if a frequent job has made one of its columns look generated. Only the
     /// trials with holds pay for this: they share the control run, and every fix needs them.
+    /// Such a job has written during the runs from which the masks were learned.
     fn explain_masks(&mut self) -> Result<(), Interruption> {
-        if self.race.has_hold && !self.masks.varying.is_empty() {
+        if self.race.has_hold && !self.masks.varying.is_empty() && !self.is_quiet() {
             for idle in self.idle_changes()? {
                 let masked = &idle.columns() & &self.masks.varying;
                 let is_masked = |table: &String| masked.iter().any(|column| is_within(column, table));
@@ -277,8 +351,7 @@ impl<'a> Specification<'a> {
     fn writes_of_refusal(&self, trial: &State) -> Option<BTreeSet<String>> {
         let successes = |state: &State| self.successes(state);
         let (complete, partial): (Vec<&State>, Vec<&State>) = self.states.iter().partition(|state| state.is_complete());
-        let is_specified = complete.iter().any(|state| successes(state) == successes(trial));
-        if is_specified || trial.statuses.iter().any(|status| status.is_error()) {
+        if !self.has_new_refusal(trial) {
             return None;
         }
         let since = |state: &State| self.masks.apply(&trial.changes).since(&self.masks.apply(&state.changes));
@@ -318,8 +391,11 @@ impl<'a> Specification<'a> {
             return Verdict::NewError;
         }
         let check_passed = equal.iter().any(|state| state.is_complete() && successes(state) == successes(trial));
-        match (Evidence { fault_acted: self.race.has_overlapped, check_followed: true, check_passed }).pass() {
+        let (fault_acted, check_followed) = (self.race.overlap == Overlap::Together, self.has_visible_change());
+        match (Evidence { fault_acted, check_followed, check_passed }).pass() {
             Some(pass) => Verdict::Serializable(pass),
+            None if check_passed && !check_followed => Verdict::Unchanged,
+            None if check_passed && self.race.overlap == Overlap::Queued => Verdict::Queued,
             None if check_passed => Verdict::Missed,
             None if successes(trial) == [true; 2] => Verdict::Accepted,
             None if equal.iter().any(|state| successes(state) == successes(trial)) => Verdict::Refused,

@@ -11,22 +11,30 @@ pub struct TrialResult {
     pub observation: Observation,
     /// Whether it may show a bug, although it has no violation.
     is_unclear: bool,
+    /// Whether the application has served one request after the other, with a valid result.
+    pub is_queued: bool,
 }
 
 impl TrialResult {
     /// The result of a trial that could not be compared with the serial orders.
-    pub const UNDECIDED: TrialResult = TrialResult { observation: Observation::Undecided, is_unclear: true };
+    pub const UNDECIDED: TrialResult =
+        TrialResult { observation: Observation::Undecided, is_unclear: true, is_queued: false };
 
     /// Returns the result of a comparison. `tables` are those that the two requests use.
     pub fn new(verdict: &Verdict, masks: &Masks, tables: &[&str]) -> TrialResult {
         let observation = match verdict {
             Verdict::Serializable(pass) => Observation::Tolerated(*pass),
-            Verdict::Missed | Verdict::Dependent => Observation::Inapplicable,
+            Verdict::Missed | Verdict::Queued | Verdict::Unchanged => Observation::Unchecked,
+            Verdict::Dependent => Observation::Inapplicable,
             Verdict::Refused | Verdict::RefusedWithWrites(_) | Verdict::Accepted => Observation::Saved,
             Verdict::WrongState(_) | Verdict::NewError => Observation::Failed,
             Verdict::Undecided => Observation::Undecided,
         };
-        TrialResult { observation, is_unclear: verdict.is_unclear(masks, tables) }
+        TrialResult {
+            observation,
+            is_unclear: verdict.is_unclear(masks, tables),
+            is_queued: *verdict == Verdict::Queued,
+        }
     }
 
     /// Returns whether the requests have overlapped, and were compared without a violation.
@@ -35,11 +43,12 @@ impl TrialResult {
     }
 
     /// Returns what a run without a violation shows about a fix. A clean refusal is a valid fix.
+    /// So is a mutex: the case has shown that the requests could overlap before.
     pub fn for_fix(self, has_run_passed: bool) -> fix::Observation {
         if self.is_unclear {
             return fix::Observation::Unclear;
         }
-        let is_judged = self.has_passed();
+        let is_judged = self.has_passed() || self.is_queued;
         let evidence = Evidence { fault_acted: is_judged, check_followed: is_judged, check_passed: has_run_passed };
         evidence.pass().map_or(fix::Observation::Ineffective, fix::Observation::Passed)
     }
@@ -47,8 +56,8 @@ impl TrialResult {
 
 /// Returns the result of a pair of requests: the most serious one of its finished trials.
 pub fn pair_result(trials: &[State]) -> Option<State> {
-    use State::{Failed, Inapplicable, ToReview, Tolerated, Undecided};
-    [Failed, Undecided, ToReview, Tolerated, Inapplicable].into_iter().find(|state| trials.contains(state))
+    use State::{Failed, Inapplicable, ToReview, Tolerated, Unchecked, Undecided};
+    [Failed, Undecided, ToReview, Tolerated, Inapplicable, Unchecked].into_iter().find(|state| trials.contains(state))
 }
 
 #[cfg(test)]
@@ -66,6 +75,8 @@ mod tests {
             (Verdict::RefusedWithWrites(["orders".to_owned()].into()), true, Unclear),
             (Verdict::Accepted, true, Unclear),
             (Verdict::Undecided, false, Unclear),
+            (Verdict::Queued, false, Passed(PASS)),
+            (Verdict::Unchanged, false, Ineffective),
             (Verdict::Missed, false, Ineffective),
             (Verdict::Dependent, false, Ineffective),
             (Verdict::NewError, false, Ineffective),

@@ -59,6 +59,14 @@ impl Changes {
             .all(|((column, _), count)| count > 0 || !unfinished.contains(&column))
     }
 
+    /// Returns the change in the number of rows of each table that has one.
+    pub fn sizes(&self) -> BTreeMap<String, i64> {
+        let mut counts = BTreeMap::new();
+        self.rows().for_each(|(row, count)| *counts.entry(row.table.clone()).or_default() += count);
+        counts.retain(|_, count| *count != 0);
+        counts
+    }
+
     pub(super) fn tables(&self) -> BTreeSet<String> {
         self.0.keys().map(|row| row.table.clone()).collect()
     }
@@ -88,12 +96,34 @@ pub struct Keys {
     pub numbers: BTreeSet<String>,
     /// Foreign keys, each with the table that it refers to.
     pub references: BTreeMap<String, String>,
+    /// Partitions, each with the table that it belongs to.
+    pub parents: BTreeMap<String, String>,
 }
 
 impl Keys {
+    /// Moves the rows of partitions to their tables, because a generated key may select the
+    /// partition. Data that is `ignored` under the name of its partition is left out.
+    pub fn merge_partitions(&self, changes: &Changes, ignored: &[String]) -> Changes {
+        let is_ignored = |name: &str| ignored.iter().any(|entry| is_within(name, entry));
+        let merge = |(row, count): (&Row, i64)| {
+            let Row { mut table, mut cells } = row.clone();
+            // The bound matters only for distinct tables whose printed names are equal.
+            for _ in 0..self.parents.len() {
+                let Some(parent) = self.parents.get(&table) else { break };
+                if is_ignored(&table) {
+                    return None;
+                }
+                cells.retain(|(column, _)| !is_ignored(&format!("{table}.{column}")));
+                table.clone_from(parent);
+            }
+            Some((Row { table, cells }, count))
+        };
+        changes.rows().filter_map(merge).collect()
+    }
+
     /// Returns whether a column refers to the rows that `number` numbers. Without a declaration,
     /// `order_id` refers to `order` or `orders`.
-    fn refers_to(&self, column: &str, number: &str) -> bool {
+    pub(super) fn refers_to(&self, column: &str, number: &str) -> bool {
         let table = number.rsplit_once('.').map_or(number, |(table, _)| table);
         let [name, unqualified] = [column, table].map(|name| name.rsplit('.').next().unwrap_or(name));
         let plural = unqualified.strip_prefix(name.strip_suffix("_id").unwrap_or(name));

@@ -21,7 +21,7 @@ fn twice(statuses: [u16; 2], rows: &str) -> Race {
     Race {
         is_symmetric: true,
         has_hold: false,
-        has_overlapped: true,
+        overlap: Overlap::Together,
         state: state(statuses, rows),
         ignored: Vec::new(),
         recorded: Status::Code(200),
@@ -31,16 +31,25 @@ fn twice(statuses: [u16; 2], rows: &str) -> Race {
 
 /// Returns the verdict and the number of control runs. One without states cannot complete.
 fn judge(race: &Race, system: impl Fn(Control) -> Option<Vec<State>>) -> (Verdict, usize) {
+    let (verdict, _, results) = execute(race, false, system);
+    (verdict, results.len())
+}
+
+fn execute(
+    race: &Race,
+    is_quiet: bool,
+    system: impl Fn(Control) -> Option<Vec<State>>,
+) -> (Verdict, Masks, Box<Results>) {
     let mut results = Vec::new();
     loop {
         let control = match race.step(&results) {
             Step::Run(control) => control,
-            Step::Done((verdict, _)) => return (verdict, results.len()),
+            Step::Done((verdict, masks)) => return (verdict, masks, results.into()),
         };
         let usual = if control == Idle { State::default() } else { race.state.clone() };
         let states = system(control).unwrap_or(vec![usual]);
         let inputs = if matches!(control, Serial(_, OtherStartup)) { "name=maple" } else { "name=birch" }.to_owned();
-        results.push((control, (!states.is_empty()).then_some(Execution { states, inputs })));
+        results.push((control, (!states.is_empty()).then_some(Execution { states, inputs, is_quiet })));
     }
 }
 
@@ -64,7 +73,7 @@ fn a_lost_update_needs_all_controls_and_a_pass_needs_two() {
     let difference = state([0, 0], "-w b=4 t=*; +w b=7 t=*").changes;
     assert_eq!(judge(&paid([200, 200], 7), wallet), (Verdict::WrongState(difference), 6));
     assert_eq!(judge(&paid([200, 200], 4), wallet), (Verdict::Serializable(PASS), 2));
-    assert_eq!(judge(&Race { has_overlapped: false, ..paid([200, 200], 4) }, wallet).0, Verdict::Missed);
+    assert_eq!(judge(&Race { overlap: Overlap::Missed, ..paid([200, 200], 4) }, wallet).0, Verdict::Missed);
 }
 
 #[test]
@@ -197,7 +206,7 @@ fn a_double_spend_is_no_refusal_and_an_expired_request_no_pass() {
 fn new_numbers_and_their_references_are_masked_without_a_variation() {
     let references =
         [("l.parent", "orders"), ("l.seat", "seats")].map(|(one, table)| (one.to_owned(), table.to_owned()));
-    let keys = Keys { numbers: ["orders.id".to_owned()].into(), references: references.into() };
+    let keys = Keys { numbers: ["orders.id".to_owned()].into(), references: references.into(), ..Keys::default() };
     let rows = |id, seat, count| format!("+orders id={id}; +l parent={id} order_id={id} seat={seat} count={count}");
     let judged = |own: String| {
         judge(&Race { keys: keys.clone(), ..twice([200, 200], &own) }, always([200, 200], &rows(3, 3, 3)))
@@ -221,7 +230,10 @@ fn a_column_that_varies_because_of_a_job_makes_a_pass_unclear() {
         let results = [Serial(0, Same), Serial(0, Later), Idle].map(|control| {
             (
                 control,
-                Some(Execution { states: wallet(control).unwrap_or(vec![state([0, 0], idle)]), inputs: String::new() }),
+                Some(Execution {
+                    states: wallet(control).unwrap_or(vec![state([0, 0], idle)]),
+                    ..Execution::default()
+                }),
             )
         });
         let race = Race { has_hold: true, ignored, ..paid([200, 200], 4) };
@@ -239,4 +251,78 @@ fn an_object_with_generated_keys_is_masked_but_not_its_siblings() {
     };
     assert_eq!(judge(&twice([200, 200], "+t j.k.ef=1 j.n=2"), system).0, Verdict::Serializable(PASS));
     assert!(is_wrong(judge(&twice([200, 200], "+t j.k.ef=1 j.n=1"), system)));
+}
+
+#[test]
+fn a_trial_that_could_not_have_failed_is_no_pass() {
+    let queued = |balance| judge(&Race { overlap: Overlap::Queued, ..paid([200, 200], balance) }, wallet);
+    assert_eq!(queued(4).0, Verdict::Queued);
+    assert!(is_wrong(queued(7)));
+    assert_eq!(judge(&twice([200, 200], ""), always([200, 200], "")).0, Verdict::Unchanged);
+    assert_eq!(judge(&Race { ignored: vec!["w".to_owned()], ..paid([200, 200], 7) }, wallet).0, Verdict::Unchanged);
+    assert_eq!(judge(&twice([200, 500], ""), always([200, 200], "")).0, Verdict::NewError);
+}
+
+#[test]
+fn an_error_in_the_body_is_a_refusal() {
+    let mut race = paid([200, 200], 7);
+    race.state.statuses[0] = Status::ErrorInBody(200);
+    assert_eq!(judge(&race, wallet).0, Verdict::Refused);
+}
+
+#[test]
+fn a_control_that_cannot_change_the_verdict_does_not_run() {
+    let controls = |race: Race, system: &dyn Fn(Control) -> Option<Vec<State>>| {
+        Vec::from_iter(execute(&Race { has_hold: true, ..race }, true, system).2.iter().map(|(control, _)| *control))
+    };
+    let all = [Serial(0, Same), Serial(0, Later), Serial(0, Patient), Control::Patient, Serial(0, OtherStartup)];
+    assert_eq!(controls(paid([200, 200], 4), &wallet), all[..2]);
+    assert_eq!(controls(twice([200, 200], "+u n=a; +u n=a"), &always([200, 409], "+u n=a")), all[..4]);
+    assert_eq!(controls(paid([200, 200], 7), &wallet), all);
+}
+
+#[test]
+fn a_job_within_the_database_is_noticed_without_its_statements() {
+    let system = |control| match control {
+        Idle => Some(vec![state([0, 0], "+beats n=1")]),
+        Serial(_, Patient) => Some(vec![state([200, 200], "+u n=a; +beats n=1; +beats n=2")]),
+        _ => always([200, 200], "+u n=a")(control),
+    };
+    assert_eq!(execute(&twice([200, 200], "+u n=a; +beats n=1"), true, system).0, Verdict::Serializable(PASS));
+}
+
+#[test]
+fn partitions_are_compared_as_their_table_and_can_be_ignored_alone() {
+    let parents = [("a1", "a"), ("a", "t"), ("b", "t")].map(|(one, parent)| (one.to_owned(), parent.to_owned()));
+    let keys = Keys { parents: parents.into(), ..Keys::default() };
+    let changes = state([0, 0], "+a1 n=1 m=1; +b n=2").changes;
+    for (ignored, rows) in [("x", "+t n=1 m=1; +t n=2"), ("a", "+t n=2"), ("a1.n", "+t m=1; +t n=2")] {
+        assert_eq!(keys.merge_partitions(&changes, &[ignored.to_owned()]), state([0, 0], rows).changes);
+    }
+}
+
+#[test]
+fn a_record_is_named_before_its_children() {
+    let race = twice([200, 200], "+audit n=1; +lines order_id=1; +shop.orders id=1");
+    let tables = race.main_tables(&race.state.changes, &["lines", "orders", "audit"]);
+    assert_eq!(tables, ["shop.orders", "audit", "lines"]);
+}
+
+#[test]
+fn a_successful_request_without_its_change_is_named() {
+    let lost = |race: Race, system: &dyn Fn(Control) -> Option<Vec<State>>| {
+        let (_, masks, results) = execute(&race, true, system);
+        race.lost_request("w", &masks, &results)
+    };
+    assert_eq!(lost(paid([200, 200], 7), &wallet), Some(0));
+    assert_eq!(lost(twice([500, 200], ""), &wallet), Some(1));
+    assert_eq!(lost(paid([200, 200], 1), &wallet), None);
+    let edits = |control| {
+        let Serial(first, _) = control else { return None };
+        let alone = if first == 0 { state([200, 0], "+w a=1 b=0") } else { state([0, 200], "+w a=0 b=1") };
+        Some(vec![alone, state([200, 200], "+w a=1 b=1")])
+    };
+    for (rows, index) in [("+w a=1 b=0", Some(1)), ("+w a=0 b=1", Some(0)), ("+w a=1 b=1; +x n=1", None)] {
+        assert_eq!(lost(Race { is_symmetric: false, ..twice([200, 200], rows) }, &edits), index);
+    }
 }

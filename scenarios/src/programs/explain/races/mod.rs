@@ -1,6 +1,9 @@
 //! Executes the control runs of a race, and reports what [`shaketable_verdicts::races`] concludes.
 
+mod conflicts;
 mod story;
+
+use std::collections::BTreeSet;
 
 use shaketable_reports::counted;
 use shaketable_sim::history::Outcome;
@@ -9,7 +12,7 @@ use shaketable_sim::protocol::internal::{EvidenceCounter, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{self, Violation};
 use shaketable_verdicts::Step;
-use shaketable_verdicts::races::{Control, Execution, Masks, Race, TrialResult, Variant, Verdict, is_within};
+use shaketable_verdicts::races::{Control, Execution, Masks, Race, Status, TrialResult, Variant, Verdict, is_within};
 
 use super::controls::Examination;
 use crate::programs::keys::search::RACE_CONTROL;
@@ -18,9 +21,11 @@ use crate::programs::machine::redaction::mask_name;
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::text::printable;
 use crate::runtime::Cancelled;
-use crate::runtime::races::{IGNORE_RACES, RaceReport, RaceTrial, Writer, ignored, is_on_route};
+use crate::runtime::races::{IGNORE_RACES, RaceReport, RaceTrial, Writer, ignored, is_on_route, unpaired};
 
 const UNTESTED: &str = "untested-races";
+
+const MAX_UNPAIRED: usize = 10;
 
 /// Returns the requests of the run without faults that may be paired, or says why there are none.
 pub(super) fn writers(run: &mut Examination<'_>, observed: &Observed) -> Vec<Writer> {
@@ -32,7 +37,11 @@ pub(super) fn writers(run: &mut Examination<'_>, observed: &Observed) -> Vec<Wri
     };
     let all = || observed.recording.writers();
     let obstacle = match (speaks(true, "HTTP/1"), speaks(false, "PostgreSQL")) {
-        _ if all().next().is_some() => None,
+        _ if all().any(|writer| writer.has_written) => None,
+        (true, _) if observed.recording.has_encrypted_database => Some((
+            "the connections to PostgreSQL use TLS",
+            "add `sslmode=disable` to the application's connection string, or set `ssl = off` on the server",
+        )),
         (true, true) => Some((
             "no HTTP request of the suite writes to PostgreSQL before its response",
             "select tests that change data",
@@ -60,10 +69,18 @@ pub(super) fn writers(run: &mut Examination<'_>, observed: &Observed) -> Vec<Wri
         );
     }
     let (routes, _) = ignored(run.setting.args);
-    for route in routes.iter().filter(|route| !all().any(|writer| is_on_route(&writer.name.kind, route))) {
+    let unusable = || observed.recording.unusable.iter().map(|(kind, status)| (kind, *status));
+    let kinds = || all().map(|writer| &writer.name.kind).chain(unusable().map(|(kind, _)| kind));
+    for route in routes.iter().filter(|route| !kinds().any(|kind| is_on_route(kind, route))) {
         run.note_unused(route, "request that writes");
     }
-    all().filter(|writer| !routes.iter().any(|route| is_on_route(&writer.name.kind, route))).cloned().collect()
+    let is_wanted = |kind: &str| !routes.iter().any(|route| is_on_route(kind, route));
+    let writers = Vec::from_iter(all().filter(|writer| is_wanted(&writer.name.kind)).cloned());
+    if speaks(false, "PostgreSQL") && !observed.recording.has_encrypted_database {
+        let alone = unpaired(&writers).map(|writer| (&writer.name.kind, writer.status));
+        run.note_unpaired(&alone.chain(unusable().filter(|(kind, _)| is_wanted(kind))).collect());
+    }
+    writers
 }
 
 /// Judges the run of a trial.
@@ -76,7 +93,7 @@ pub(super) fn judge(
         Some(Ok(own)) => own,
         Some(Err(obstacle)) => return Ok(run.give_up(trial, obstacle)),
         None => {
-            let reason = "the suite does not send these requests, or they do not write".to_owned();
+            let reason = "the suite does not send these requests, or they do not use PostgreSQL".to_owned();
             return Ok(run.give_up(trial, &Obstacle { reason, is_general: false }));
         }
     };
@@ -85,17 +102,23 @@ pub(super) fn judge(
     ignored.iter().filter(|name| !exists(name)).for_each(|name| run.note_unused(name, "table or column"));
     if !own.unreadable.is_empty() {
         let names = Vec::from_iter(own.unreadable.iter().map(String::as_str)).join(", ");
-        let reason = "races in tables that the application's user may not read";
-        run.remark(RemarkClass::Gap, UNTESTED, reason, &printable(&format!("grant it `SELECT` on {names}")));
+        let reason = "races in tables that the application's user may not read in full";
+        let remedy = format!(
+            "let the superuser log in from 127.0.0.1 with `POSTGRES_PASSWORD`, or grant the user `BYPASSRLS` and `SELECT` on {names}"
+        );
+        run.remark(RemarkClass::Gap, UNTESTED, reason, &printable(&remedy));
     }
-    let state = own.execution.states.last().cloned().expect("a script ends with a dump");
-    let has_overlapped = own.has_held == trial.hold.is_some();
+    let merged = |mut execution: Execution| {
+        execution.states.iter_mut().for_each(|it| it.changes = own.keys.merge_partitions(&it.changes, &ignored));
+        execution
+    };
+    let state = merged(own.execution.clone()).states.pop().expect("a script ends with a dump");
     let race = Race {
         is_symmetric: trial.pair.is_symmetric(),
         has_hold: trial.hold.is_some(),
-        has_overlapped,
+        overlap: own.overlap,
         state,
-        ignored,
+        ignored: ignored.clone(),
         recorded: own.recorded,
         keys: own.keys.clone(),
     };
@@ -103,24 +126,12 @@ pub(super) fn judge(
     let mut results = Vec::new();
     let (verdict, masks) = loop {
         match race.step(&results) {
-            Step::Run(control) => results.push((control, run.race_control(trial, control)?)),
+            Step::Run(control) => results.push((control, run.race_control(trial, control)?.map(merged))),
             Step::Done(conclusion) => break conclusion,
         }
     };
     let statuses = story::statuses(&race.state, race.is_symmetric, &results);
     match &verdict {
-        Verdict::Serializable(_) | Verdict::Missed | Verdict::Dependent => {}
-        Verdict::Refused | Verdict::RefusedWithWrites(_) | Verdict::Accepted => {
-            let remedy = match &verdict {
-                Verdict::Refused => "the tables are valid, so check only that clients expect this",
-                Verdict::RefusedWithWrites(tables) => &printable(&format!(
-                    "the refused request has written to {}; if that is intended, add the columns or tables to `{IGNORE_RACES}`",
-                    Vec::from_iter(tables.iter().map(String::as_str)).join(", ")
-                )),
-                _ => "both succeed, but the tables show only one, so check whether it took effect twice",
-            };
-            run.remark(RemarkClass::Advice, "race-to-review", &format!("{}: {statuses}", trial.pair), remedy);
-        }
         Verdict::Undecided => {
             let reason = "they have other results when they are sent again".to_owned();
             return Ok(run.give_up(trial, &Obstacle { reason, is_general: false }));
@@ -128,8 +139,9 @@ pub(super) fn judge(
         Verdict::WrongState(_) | Verdict::NewError => {
             let difference = if let Verdict::WrongState(changes) = &verdict { Some(changes) } else { None };
             let mask = &|text: &mut String| mask_name(run.program, text);
-            let reference = story::reference(&race.state, &results);
-            let story = story::Story { reference, trial, own, difference, statuses, masks: &masks, mask }.lines();
+            let story =
+                story::Story { race: &race, results: &results, trial, own, difference, statuses, masks: &masks, mask }
+                    .lines();
             let (property, outcome) = (if difference.is_some() { "state" } else { "error" }, &mut *run.outcome);
             // The suite ends with the last dump.
             let at = match outcome.run.history.last().map(|suite| &suite.outcome) {
@@ -139,8 +151,9 @@ pub(super) fn judge(
             outcome.run.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
             outcome.diagnosis.cause = Some(printable(&trial.pair.to_string()));
         }
+        _ => run.note_doubt(trial, &verdict, &statuses),
     }
-    let tables = Vec::from_iter(own.statements.iter().flat_map(|one| &one.tables).map(String::as_str));
+    let tables = Vec::from_iter(own.statements.iter().flat_map(|one| one.statement.tables()).map(String::as_str));
     let report = RaceReport { result: TrialResult::new(&verdict, &masks, &tables), masks, is_hopeless: false };
     // The overlap takes the place of a fault.
     let coverage = &mut run.outcome.run.coverage;
@@ -149,6 +162,42 @@ pub(super) fn judge(
 }
 
 impl Examination<'_> {
+    /// Says why a trial without a violation is not tolerated.
+    fn note_doubt(&mut self, trial: &RaceTrial, verdict: &Verdict, statuses: &str) {
+        let remedy = match verdict {
+            Verdict::Queued => {
+                let reason = "concurrent requests that reached the database one after the other";
+                let remedy = "if the server has one worker or one database connection, give it at least two; \
+                    a mutex has the same effect, but protects only one process";
+                return self.remark(RemarkClass::Gap, "queued-requests", reason, remedy);
+            }
+            Verdict::Unchanged => {
+                let reason = printable(&format!("{}, because no compared table changes", trial.pair));
+                let remedy = "send requests that change data which is readable and not ignored";
+                return self.remark(RemarkClass::Gap, UNTESTED, &reason, remedy);
+            }
+            Verdict::Refused => "the tables are valid, so check only that clients expect this",
+            Verdict::RefusedWithWrites(tables) => &printable(&format!(
+                "the refused request has written to {}; if that is intended, add the columns or tables to `{IGNORE_RACES}`",
+                Vec::from_iter(tables.iter().map(String::as_str)).join(", ")
+            )),
+            Verdict::Accepted => "both succeed, but the tables show only one, so check whether it took effect twice",
+            _ => return,
+        };
+        self.remark(RemarkClass::Advice, "race-to-review", &format!("{}: {statuses}", trial.pair), remedy);
+    }
+
+    fn note_unpaired(&mut self, requests: &BTreeSet<(&String, Status)>) {
+        if requests.is_empty() {
+            return;
+        }
+        let names = requests.iter().take(MAX_UNPAIRED).map(|(kind, status)| format!("`{kind}` ({status})"));
+        let rest = (requests.len() > MAX_UNPAIRED).then(|| format!("and {} more", requests.len() - MAX_UNPAIRED));
+        let reason = printable(&format!("the races of {}", Vec::from_iter(names.chain(rest)).join(", ")));
+        let remedy = "a request is paired if its status is below 500, and it writes, or reads what a neighbour writes";
+        self.remark(RemarkClass::Gap, "unpaired-requests", &reason, remedy);
+    }
+
     fn note_unused(&mut self, name: &str, what: &str) {
         let reason = printable(&format!("`{name}` in `{IGNORE_RACES}` matches no {what}"));
         self.remark(RemarkClass::Advice, "unused-ignore", &reason, "write it as the report does");
@@ -160,7 +209,7 @@ impl Examination<'_> {
         mask_name(self.program, &mut reason);
         let remedy = match is_general {
             true => {
-                "the application's user must be able to run `psql -h 127.0.0.1` on that machine, if need be with its `PGPASSWORD`"
+                "the application's user or the superuser must be able to run `psql -h 127.0.0.1` on that machine, if need be with its `PGPASSWORD`"
             }
             false => "requests must not be random, or expire within seconds",
         };

@@ -1,18 +1,27 @@
-//! Tells a race: the difference, the rows, and the statements of both requests side by side.
+//! Tells a race: the difference, the rows, and the statements of both requests.
+//!
+//! A trace keeps only these lines, so `reports/viewer/race.js` builds its tables from their layout.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_reports::counted;
 use shaketable_reports::traffic::live::names_credential;
-use shaketable_verdicts::races::{Changes, Control, MASK, Masks, Results, Row, State, Status, Variant};
+use shaketable_sim::sort::CompactSort;
+use shaketable_verdicts::races::{
+    Changes, Control, MASK, Masks, Race, Results, Row, State, Status, Variant, is_within,
+};
 
+use super::conflicts;
 use crate::programs::machine::payloads;
 use crate::programs::machine::races::{Logged, Phase, Trial};
 use crate::programs::spec::text::printable;
 use crate::runtime::races::RaceTrial;
 
-const COLUMN: usize = 46;
+/// The longest list of columns, and the longest result, of a query without a label.
+const MAX_INCIDENTAL: usize = 200;
+/// The longest value, and the longest one that differs in a row.
 const MAX_VALUE: usize = 40;
+const MAX_WRONG_VALUE: usize = 200;
 const MAX_TABLES: usize = 2;
 const MAX_ROWS: usize = 12;
 const MAX_CELLS: usize = 6;
@@ -23,7 +32,8 @@ pub(super) struct Story<'a> {
     pub(super) own: &'a Trial,
     /// The changes from the closest serial state, unless the state is valid.
     pub(super) difference: Option<&'a Changes>,
-    pub(super) reference: &'static str,
+    pub(super) race: &'a Race,
+    pub(super) results: &'a Results,
     pub(super) statuses: String,
     pub(super) masks: &'a Masks,
     /// Masks secrets. A text that is shortened or wrapped first would keep parts of them.
@@ -32,7 +42,7 @@ pub(super) struct Story<'a> {
 
 /// Compares the statuses of a trial with those of its serial orders.
 pub(super) fn statuses(state: &State, is_symmetric: bool, results: &Results) -> String {
-    let one = |status| if let Status::Code(code) = status { code.to_string() } else { "none".to_owned() };
+    let one = |status: Status| status.to_string();
     let both = |&State { statuses: [first, second], .. }: &State| {
         if is_symmetric && second < first { [second, first] } else { [first, second] }.map(one).join(" and ")
     };
@@ -43,11 +53,11 @@ pub(super) fn statuses(state: &State, is_symmetric: bool, results: &Results) -> 
 }
 
 /// Names the serial state that a trial is compared with.
-pub(super) fn reference(state: &State, results: &Results) -> &'static str {
+fn reference(state: &State, results: &Results) -> &'static str {
     let has_one_success = |state: &State| state.statuses[0].is_success() != state.statuses[1].is_success();
     let orders = results.iter().filter(|(control, _)| matches!(control, Control::Serial(..)));
     let is_usual = orders.filter_map(|(_, execution)| execution.as_ref()?.states.last()).any(has_one_success);
-    if has_one_success(state) && !is_usual { "without the failed request" } else { "one after the other" }
+    if has_one_success(state) && !is_usual { "after the successful request alone" } else { "one after the other" }
 }
 
 impl Story<'_> {
@@ -55,21 +65,21 @@ impl Story<'_> {
         let summary = self.difference.map_or_else(|| self.statuses.clone(), |changes| self.summary(changes));
         let mut lines = vec![format!("{}: {summary}", self.trial.pair), self.schedule()];
         lines.extend(self.difference.map(|_| self.statuses.clone()));
-        let failed = self.own.statements.iter().find(|statement| statement.is_error && !payloads::are_omitted());
-        lines.extend(failed.map(|failed| format!("`{}` failed: {}", failed.kind, failed.response)));
+        let failed = self.own.statements.iter().find(|statement| statement.is_error() && !payloads::are_omitted());
+        lines.extend(failed.and_then(|it| Some(format!("`{}` failed: {}", it.statement.kind, it.result()?))));
         lines.push(String::new());
         lines.extend(self.difference.into_iter().flat_map(|changes| self.rows(changes)));
-        lines.extend(self.statements());
+        // Statements are printable already, and must not be cut.
+        let mut lines = Vec::from_iter(lines.iter().map(|line| printable(line)).chain(self.statements()));
         for (label, names) in [
             ("masked, because they vary", &self.masks.varying),
             ("ignored, because they change while idle", &self.masks.busy),
             ("ignored", &self.masks.ignored),
         ] {
-            lines.extend(
-                (!names.is_empty()).then(|| format!("{label}: {}", Vec::from_iter(names.iter().cloned()).join(", "))),
-            );
+            let names = Vec::from_iter(names.iter().cloned()).join(", ");
+            lines.extend((!names.is_empty()).then(|| printable(&format!("{label}: {names}"))));
         }
-        lines.iter().map(|line| printable(line)).collect()
+        lines
     }
 
     fn shortened(&self, text: &str, length: usize) -> String {
@@ -78,45 +88,57 @@ impl Story<'_> {
         if text.chars().count() <= length { text } else { text.chars().take(length - 1).chain(['…']).collect() }
     }
 
-    fn value(&self, column: &str, value: &str) -> String {
+    fn value(&self, column: &str, value: &str, length: usize) -> String {
         match value {
             MASK => "set".to_owned(),
             _ if payloads::are_omitted() => "(omitted)".to_owned(),
             _ if value.starts_with('"') && names_credential(column) => "a secret".to_owned(),
-            _ => self.shortened(value, MAX_VALUE),
+            _ => self.shortened(value, length),
         }
     }
 
+    fn tables(&self, changes: &Changes) -> Vec<String> {
+        let written = self.own.statements.iter().flat_map(|one| &one.statement.writes);
+        self.race.main_tables(changes, &Vec::from_iter(written.map(String::as_str)))
+    }
+
+    /// Introduces the difference in a table with the request that has lost its data, if one has.
+    fn loss(&self, table: &str) -> String {
+        let Some(index) = self.race.lost_request(table, self.masks, self.results) else { return String::new() };
+        let (requests, statuses) = (&self.trial.pair.requests, self.race.state.statuses);
+        let subject = match self.race.is_symmetric {
+            true if statuses[1 - index].is_success() => return "both succeed, but one change is lost: ".to_owned(),
+            true => "one".to_owned(),
+            false if requests[0].kind == requests[1].kind => ["the first", "the second"][index].to_owned(),
+            false => format!("`{}`", requests[index].kind),
+        };
+        format!("{subject} succeeds with {}, but its change is lost: ", statuses[index])
+    }
+
     fn summary(&self, changes: &Changes) -> String {
-        let mut counts: BTreeMap<&str, i64> = BTreeMap::new();
-        changes.rows().for_each(|(row, count)| *counts.entry(&row.table).or_default() += count);
-        let (cells, reference) = (changes.cells(), self.reference);
+        let (tables, sizes, cells) = (self.tables(changes), changes.sizes(), changes.cells());
+        let reference = reference(&self.race.state, self.results);
         // A changed value says more than a missing line of a log.
-        let is_updated =
-            |column: &str| counts.iter().any(|(table, count)| *count == 0 && column.starts_with(&format!("{table}.")));
-        if let Some((column, _)) = cells.keys().find(|(column, _)| is_updated(column)) {
+        for table in tables.iter().filter(|table| !sizes.contains_key(*table)) {
+            let Some((column, _)) = cells.keys().find(|(column, _)| is_within(column, table)) else { continue };
             let [own, serial] = [1, -1].map(|sign| {
                 let found = cells.iter().find(|((name, _), count)| name == column && count.signum() == sign);
-                found.map_or("absent".to_owned(), |((_, value), _)| self.value(column, value))
+                found.map_or("absent".to_owned(), |((_, value), _)| self.value(column, value, MAX_VALUE))
             });
-            return format!("{column} is {own}; {reference}, it is {serial}");
+            return format!("{}{column} is {own}; {reference}, it is {serial}", self.loss(table));
         }
-        let describe = |(table, count): (&&str, &i64)| {
+        let resized = Vec::from_iter(tables.iter().filter_map(|table| sizes.get_key_value(table)).take(MAX_TABLES));
+        let Some((main, _)) = resized.first() else {
+            return format!("the values of {} are in other rows than {reference}", tables.join(", "));
+        };
+        let describe = |(table, count): &(&String, &i64)| {
             format!(
                 "{table} has {} {}",
                 counted(count.unsigned_abs(), "row"),
-                if *count > 0 { "more" } else { "fewer" }
+                if **count > 0 { "more" } else { "fewer" }
             )
         };
-        match Vec::from_iter(counts.iter().filter(|(_, count)| **count != 0).take(MAX_TABLES).map(describe)) {
-            sizes if sizes.is_empty() => {
-                format!(
-                    "the values of {} are in other rows than {reference}",
-                    Vec::from_iter(counts.into_keys()).join(", ")
-                )
-            }
-            sizes => format!("{} than {reference}", sizes.join(" and ")),
-        }
+        format!("{}{} than {reference}", self.loss(main), Vec::from_iter(resized.iter().map(describe)).join(" and "))
     }
 
     /// Names the request that is sent first, and the other one.
@@ -140,27 +162,31 @@ impl Story<'_> {
         }
     }
 
-    /// Lists the differing rows, each with its differing cells first.
+    /// Lists the differing rows. Their differing cells come first, and a bar ends them.
     fn rows(&self, changes: &Changes) -> Vec<String> {
         let differing = BTreeSet::from_iter(changes.cells().into_keys().map(|(column, _)| column));
-        let describe = |(Row { table, cells }, count): (&Row, i64)| {
-            let (first, rest): (Vec<_>, Vec<_>) =
+        let describe = |&(Row { table, cells }, count): &(&Row, i64)| {
+            let (mut first, rest): (Vec<_>, Vec<_>) =
                 cells.iter().partition(|(name, _)| differing.contains(&format!("{table}.{name}")));
-            let show = |(name, value): &(String, String)| {
-                format!("{name} = {}", if value == MASK { MASK.to_owned() } else { self.value(name, value) })
-            };
-            let shown = first
-                .into_iter()
-                .chain(rest)
-                .take(MAX_CELLS)
-                .map(show)
-                .chain((cells.len() > MAX_CELLS).then(|| "…".to_owned()));
-            format!("  {count:+} {table}: {}", Vec::from_iter(shown).join(", "))
+            first.compact_sort_by_key(|(_, value)| value == MASK);
+            let mut text = format!("  {count:+} {table}:");
+            for (index, (name, value)) in first.iter().chain(&rest).take(MAX_CELLS).enumerate() {
+                let length = if index < first.len() { MAX_WRONG_VALUE } else { MAX_VALUE };
+                let value = if value == MASK { MASK.to_owned() } else { self.value(name, value, length) };
+                let separator = match index {
+                    0 => "",
+                    _ if index == first.len() => " │",
+                    _ => ",",
+                };
+                text += &format!("{separator} {name} = {value}");
+            }
+            text + if cells.len() > MAX_CELLS { ", …" } else { "" }
         };
-        let omitted = changes.rows().count().saturating_sub(MAX_ROWS);
+        let (tables, mut rows) = (self.tables(changes), Vec::from_iter(changes.rows()));
+        rows.compact_sort_by_key(|(row, _)| tables.iter().position(|table| *table == row.table));
         let heading = "rows, compared with the closest serial order:".to_owned();
-        let rest = (omitted > 0).then(|| format!("  … and {omitted} more"));
-        [heading].into_iter().chain(changes.rows().take(MAX_ROWS).map(describe)).chain(rest).collect()
+        let rest = (rows.len() > MAX_ROWS).then(|| format!("  … and {} more", rows.len() - MAX_ROWS));
+        [heading].into_iter().chain(rows.iter().take(MAX_ROWS).map(describe)).chain(rest).collect()
     }
 
     /// Returns whether each statement is in the right column. Nothing on the wire links it to its
@@ -184,45 +210,59 @@ impl Story<'_> {
         let all = &self.own.statements;
         let differing =
             self.difference.into_iter().flat_map(Changes::rows).filter_map(|(row, _)| row.table.rsplit('.').next());
-        let is_decisive = |one: &Logged| one.is_error || one.phase == Phase::Held;
-        let decisive = all.iter().filter(|one| is_decisive(one)).flat_map(|one| one.tables.iter().map(String::as_str));
-        let tables = BTreeSet::from_iter(differing.chain(decisive).map(str::to_lowercase));
-        let matters = |one: &Logged| {
+        let failed = all.iter().filter(|one| one.is_error()).flat_map(|one| one.statement.tables());
+        let wrong = BTreeSet::from_iter(differing.chain(failed.map(String::as_str)).map(str::to_lowercase));
+        let log = Vec::from_iter(all.iter().map(|one| &one.statement).zip(self.sides()));
+        let labels = Vec::from_iter(all.iter().zip(conflicts::labels(&log, &wrong)).map(|(one, conflict)| {
+            let labels = [(one.phase == Phase::Held).then_some("held"), conflict, one.is_error().then_some("failed")];
+            Vec::from_iter(labels.into_iter().flatten()).join(", ")
+        }));
+        let matters = |index: &usize| {
+            let (one, _) = log[*index];
             all.len() <= MAX_STATEMENTS
-                || is_decisive(one)
+                || !labels[*index].is_empty()
                 || ["BEGIN", "COMMIT", "ROLLBACK"].contains(&one.kind.as_str())
-                || one.tables.iter().any(|table| tables.contains(table) || (tables.is_empty() && one.kind != "SELECT"))
+                || one.tables().any(|table| wrong.contains(table) || (wrong.is_empty() && one.kind != "SELECT"))
         };
-        let shown =
-            Vec::from_iter(all.iter().zip(self.sides()).filter(|(one, _)| matters(one)).take(2 * MAX_STATEMENTS));
-        let row = |left: &str, right: &str| format!("  {left:COLUMN$} | {right}").trim_end().to_owned();
-        let [left, right] = match self.own.has_held {
-            true => self.roles().map(|role| format!("the {role} request")),
-            false => ["one connection", "another connection"].map(str::to_owned),
-        };
-        let heading = format!("statements, in the order in which they were sent ({} of {}):", shown.len(), all.len());
-        let mut lines = vec![heading, row(&left, &right)];
-        for (statement, is_right) in shown {
-            for text in self.statement(statement) {
-                lines.push(if is_right { row("", &text) } else { row(&text, "") });
-            }
+        let mut shown = Vec::from_iter((0..all.len()).filter(matters));
+        shown.compact_sort_by_key(|index| (all[*index].phase != Phase::Held, labels[*index].is_empty()));
+        shown.truncate(2 * MAX_STATEMENTS);
+        shown.compact_sort();
+
+        let (senders, unit) =
+            if self.own.has_held { (self.roles(), "request") } else { (["one", "other"], "connection") };
+        let mut lines = vec![format!(
+            "statements of each {unit}, in the order in which they were sent ({} of {}):",
+            shown.len(),
+            all.len()
+        )];
+        for index in shown {
+            lines.extend(self.statement(&all[index], senders[usize::from(log[index].1)], &labels[index]));
         }
         lines
     }
 
-    fn statement(&self, Logged { kind, tables, text, response, phase, is_error, .. }: &Logged) -> Vec<String> {
-        let has_secret = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').any(names_credential);
-        let shows_response = !payloads::are_omitted() && (*is_error || !has_secret);
-        let text = if payloads::are_omitted() { kind } else { text };
-        let text = Vec::from_iter(text.replace('"', "").split_whitespace()).join(" ");
-        // The list of columns would take all the room.
-        let is_long_query = kind == "SELECT" && text.len() > 2 * COLUMN && !tables.is_empty();
-        let text = if is_long_query { format!("SELECT … FROM {}", tables.join(", ")) } else { text };
-        let text =
-            self.shortened(&format!("{}{text}", if *phase == Phase::Held { "(held) " } else { "" }), 2 * COLUMN - 2);
-        let (first, rest) = text.split_at(text.char_indices().nth(COLUMN).map_or(text.len(), |(index, _)| index));
-        let rest = (!rest.is_empty()).then(|| format!("  {rest}"));
-        let response = (*is_error || !tables.is_empty()).then(|| self.shortened(&format!("  → {response}"), COLUMN));
-        [first.to_owned()].into_iter().chain(rest).chain(response.filter(|_| shows_response)).collect()
+    /// Returns the line of a statement, and that of its result.
+    fn statement(&self, logged: &Logged, sender: &str, labels: &str) -> Vec<String> {
+        let prefix =
+            if labels.is_empty() { format!("  {sender:6} │") } else { format!("  {sender:6} │ [{labels}]") };
+        if payloads::are_omitted() {
+            return vec![format!("{prefix} {}", printable(&logged.statement.kind))];
+        }
+        let (text, limit) = (logged.text(self.mask), if labels.is_empty() { MAX_INCIDENTAL } else { usize::MAX });
+        // An ORM lists every column, which would bury the statements that matter.
+        let statement = match text.split_once(" FROM ") {
+            Some((columns, rest))
+                if columns.len() > limit && columns.starts_with("SELECT ") && !columns.contains('(') =>
+            {
+                format!("{prefix} SELECT … FROM {rest}")
+            }
+            _ => format!("{prefix} {text}"),
+        };
+        let result = logged.result().filter(|_| logged.is_error() || logged.statement.tables().next().is_some());
+        [statement]
+            .into_iter()
+            .chain(result.map(|text| format!("  {:6} │   → {}", "", self.shortened(&text, limit))))
+            .collect()
     }
 }

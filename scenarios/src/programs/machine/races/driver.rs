@@ -10,8 +10,10 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::ProgramEvent;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
-use shaketable_verdicts::races::{Execution, Keys, State, Status};
+use shaketable_verdicts::races::{Execution, Keys, Overlap, State, Status};
 
+use super::accounts::Accounts;
+use super::content;
 use super::dump::{self, Dump};
 use super::gate::{Gate, Logged, Phase};
 use super::script::{Script, Step};
@@ -43,9 +45,10 @@ pub(in crate::programs) struct Trial {
     pub(in crate::programs) has_held: bool,
     /// Whether the other request has ended while the statement was held.
     pub(in crate::programs) has_overtaken: bool,
+    pub(in crate::programs) overlap: Overlap,
     /// Each `TABLE.COLUMN` of the database.
     pub(in crate::programs) columns: BTreeSet<String>,
-    /// The tables that the application's user may not read.
+    /// The tables that no available account may read.
     pub(in crate::programs) unreadable: BTreeSet<String>,
     pub(in crate::programs) keys: Keys,
     /// The status of the first request in the suite.
@@ -86,6 +89,9 @@ pub(in crate::programs) struct Driver {
     statuses: [Status; 2],
     has_overtaken: bool,
     query: Option<Query>,
+    accounts: Accounts,
+    /// Whether the last command could not connect or log in.
+    is_login_refused: bool,
     base: Option<Dump>,
     states: Vec<State>,
     pub(in crate::programs) result: Option<Result<Trial, Obstacle>>,
@@ -110,6 +116,8 @@ impl Driver {
             statuses: Default::default(),
             has_overtaken: false,
             query: None,
+            accounts: Accounts::default(),
+            is_login_refused: false,
             base: None,
             states: Vec::new(),
             result: (!is_recorded).then_some(Err(Obstacle { reason, is_general: false })),
@@ -127,7 +135,8 @@ impl Driver {
     /// Starts the command that is due on a machine.
     pub(in crate::programs) fn start_query(&mut self, host: &Host) {
         if let Some(Query::Due(sql)) = self.query.as_ref().filter(|_| host.node == self.database()) {
-            let job = host.machine.borrow_mut().spawn_job(&dump::command(&self.script.database, sql, &host.config));
+            let command = dump::command(&self.script.database, self.accounts.owner.as_deref(), sql, &host.config);
+            let job = host.machine.borrow_mut().spawn_job(&command);
             self.query =
                 Some(job.map_or_else(
                     |error| Query::Ended(Err(error.to_string())),
@@ -148,6 +157,7 @@ impl Driver {
 
     pub(in crate::programs) fn on_exit(&mut self, status: ExitStatus) {
         if let Some(Query::Running(_, dump)) = self.query.take() {
+            self.is_login_refused = status == dump::NO_CONNECTION;
             self.query = Some(Query::Ended(dump.finish(status)));
         }
     }
@@ -191,6 +201,9 @@ impl Driver {
                 self.statuses[client.index] = Status::Code(status);
             }
             if has_ended || !Response::parse(&client.received, method).is_ok_and(is_partial) {
+                if let Some(response) = self.script.requests[client.index].response(&client.received) {
+                    self.statuses[client.index] = content::status(response.status, &content::body(&response));
+                }
                 client.is_open = false;
                 client.tcp.close(now);
                 io.actions.push(Action::Log(format!("(request {} of the pair has ended)", client.index + 1)));
@@ -231,13 +244,7 @@ impl Driver {
                 servers().iter().for_each(|host| host.machine.borrow_mut().branch(Seed(io.rng.next()).stream("race")))
             }
             Step::AdvanceSequences => return Ok(self.run_query(dump::ADVANCE_SEQUENCES, elapsed, io)?.is_some()),
-            Step::Dump => match (self.run_query(&dump::query(self.base.is_none()), elapsed, io)?, &self.base) {
-                (None, _) => return Ok(false),
-                (Some(dump), None) => self.base = Some(dump),
-                (Some(dump), Some(base)) => {
-                    self.states.push(State { statuses: self.statuses, changes: dump.since(base)? })
-                }
-            },
+            Step::Dump => return self.dump(config, elapsed, io),
             Step::DelayStatements(delay) => self.gate.delay = Some(delay),
             Step::Hold(ref statement) => self.gate.wanted = Some(statement.clone()),
             Step::Send(index) => self.send(index, config, io),
@@ -274,6 +281,19 @@ impl Driver {
         io.actions.push(Action::Log(format!("(request {} of the pair is sent)", index + 1)));
     }
 
+    /// Returns whether the tables have been read.
+    fn dump(&mut self, config: &Config, elapsed: Span, io: &mut Io<'_>) -> Result<bool, String> {
+        let sql = dump::query(self.base.is_none(), config.program.model);
+        let Some(result) = self.run_query(&sql, elapsed, io).transpose() else { return Ok(false) };
+        if let Some(base) = &self.base {
+            self.states.push(State { statuses: self.statuses, changes: result?.since(base)? });
+            return Ok(true);
+        }
+        let guesses = self.is_login_refused.then(|| dump::likely_owners(&self.script.database, config));
+        self.base = self.accounts.choose(result, guesses.unwrap_or_default()).transpose()?;
+        Ok(self.base.is_some())
+    }
+
     /// Returns the output of some SQL, once it has ended.
     fn run_query(&mut self, sql: &str, elapsed: Span, io: &mut Io<'_>) -> Result<Option<Dump>, String> {
         self.query = match self.query.take() {
@@ -291,15 +311,22 @@ impl Driver {
     fn trial(&mut self) -> Trial {
         let inputs = self.script.requests.iter().map(|request| String::from_utf8_lossy(&request.bytes)).collect();
         let Dump { columns, unreadable, keys, .. } = self.base.take().unwrap_or_default();
+        let has_hold = self.script.steps.iter().any(|step| matches!(step, Step::Hold(_)));
+        let overlap = match self.gate.phase {
+            Phase::Before if has_hold => Overlap::Missed,
+            _ if self.has_overtaken || self.gate.has_overlap(self.script.database.server) => Overlap::Together,
+            _ => Overlap::Queued,
+        };
         Trial {
-            execution: Execution { states: take(&mut self.states), inputs },
+            overlap,
+            execution: Execution { states: take(&mut self.states), inputs, is_quiet: !self.gate.has_idle_writes },
             statements: take(&mut self.gate.log),
             has_held: self.gate.phase != Phase::Before,
             has_overtaken: self.has_overtaken,
             columns,
             unreadable,
             keys,
-            recorded: Status::Code(self.script.requests[0].status),
+            recorded: self.script.requests[0].status,
         }
     }
 }

@@ -11,6 +11,7 @@ use shaketable_verdicts::races::{Changes, Keys, Row};
 
 use super::recording::Database;
 use crate::programs::machine::config::Config;
+use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 use crate::programs::spec::template::CommandLine;
 
 /// A run has three dumps, which must fit into the default limit on a machine's output.
@@ -22,7 +23,17 @@ const SCRIPT: &str = r#"for psql in "${1%/*}/psql" /usr/lib/postgresql/*/bin/psq
 export PGPASSWORD="${PGPASSWORD:-${POSTGRES_PASSWORD:-$POSTGRESQL_PASSWORD}}"
 printf '%s\n' "$2" | "$psql" -XAtqw -v ON_ERROR_STOP=1"#;
 
-const TABLES: &str = "relkind = 'r' AND relpersistence <> 't' AND c.oid >= 16384";
+/// The exit of `psql` if it cannot connect or log in.
+pub(super) const NO_CONNECTION: ExitStatus = ExitStatus::Code(2);
+
+/// Lists the superuser that `initdb` has created, the owner of the database, and the partitions.
+const OWNERS_AND_PARTITIONS: &str = "SELECT json_build_object('owner', rolname) FROM pg_roles WHERE rolcanlogin \
+    AND rolname <> current_user AND oid IN (10, (SELECT datdba FROM pg_database WHERE datname = current_database())) \
+    ORDER BY oid;\nSELECT json_build_object('partition', replace(inhrelid::regclass::text, '\"', ''), \
+    'parent', replace(inhparent::regclass::text, '\"', '')) FROM pg_inherits JOIN pg_class c ON c.oid = inhparent \
+    WHERE relkind = 'p';\n";
+
+const IS_USER_TABLE: &str = "relpersistence <> 't' AND c.oid >= 16384";
 const IS_READABLE: &str = "has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')";
 
 pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM pg_sequence, generate_series(1, 101) \
@@ -31,39 +42,67 @@ pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM
 
 /// Returns the SQL that prints each row as JSON, all from one snapshot. A file without pages has
 /// no rows, and most tables of a test are such. The first dump also lists all columns.
-pub(super) fn query(lists_columns: bool) -> String {
+pub(super) fn query(lists_columns: bool, model: ExecutionModel) -> String {
+    let (kinds, policies, catalog) = match model.has(Feature::OwnerDumps) {
+        true => ("IN ('r', 'p')", " AND NOT row_security_active(c.oid)", OWNERS_AND_PARTITIONS),
+        false => ("= 'r'", "", ""),
+    };
+    let (tables, is_readable) = (format!("relkind {kinds} AND {IS_USER_TABLE}"), [IS_READABLE, policies].concat());
     let name = "replace(c.oid::regclass::text, '\"', '')";
     let constraint = "FROM pg_constraint WHERE conrelid = c.oid AND conkey = ARRAY[attnum] AND contype =";
     let columns = format!(
         "SELECT json_build_object('name', {name} || '.' || attname, 'target', \
          (SELECT min(replace(confrelid::regclass::text, '\"', '')) {constraint} 'f'), 'is_number', \
          attidentity <> '' OR atttypid IN ('int4'::regtype, 'int8'::regtype) AND EXISTS (SELECT {constraint} 'p'), \
-         'unreadable_table', CASE WHEN NOT ({IS_READABLE}) THEN {name} END) \
-         FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE {TABLES} AND attnum > 0;\n"
+         'unreadable_table', CASE WHEN NOT ({is_readable}) THEN {name} END) \
+         FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE {tables} AND attnum > 0;\n{catalog}"
     );
     let select = format!("format('SELECT jsonb_build_array(%L::text, r.*) FROM ONLY %s r', {name}, c.oid::regclass)");
     let columns = if lists_columns { columns.as_str() } else { "" };
     format!(
-        "{columns}SELECT string_agg({select}, ' UNION ALL ') FROM pg_class c WHERE {TABLES} AND {IS_READABLE} \
+        "{columns}SELECT string_agg({select}, ' UNION ALL ') FROM pg_class c WHERE {tables} AND {is_readable} \
          AND pg_relation_size(c.oid) > 0 \\gexec"
     )
 }
 
-pub(super) fn command(Database { server: (node, port), login }: &Database, sql: &str, config: &Config) -> Command {
+fn variable(command: &Command, name: &str) -> Option<String> {
+    command.env.iter().find_map(|variable| Some(variable.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
+}
+
+/// Returns the usual names of the superuser, except that of the application's user.
+pub(super) fn likely_owners(database: &Database, config: &Config) -> Vec<String> {
+    let stated = variable(&command(database, None, "", config), "POSTGRES_USER");
+    let mut names = Vec::from_iter(stated.into_iter().chain(["postgres".to_owned()]));
+    names.retain(|name| *name != database.login.user && config.program.model.has(Feature::OwnerDumps));
+    names.dedup();
+    names
+}
+
+/// Runs SQL as an `owner`, or else as the application's user.
+pub(super) fn command(
+    Database { server: (node, port), login }: &Database,
+    owner: Option<&str>,
+    sql: &str,
+    config: &Config,
+) -> Command {
     let node = NodeId::at(*node);
     let words = ["/bin/sh", "-c", SCRIPT, "psql", &config.software(node).command.executable, sql];
     let mut command = config.command(&CommandLine::literal(&words.map(str::to_owned)), node);
-    for (name, value) in [
+    let passwords = ["POSTGRESQL_POSTGRES_PASSWORD", "POSTGRES_PASSWORD"];
+    let password = owner.and_then(|_| passwords.iter().find_map(|name| variable(&command, name)));
+    let port = port.to_string();
+    let variables = [
         ("PGHOST", "127.0.0.1"),
-        ("PGPORT", &port.to_string()),
-        ("PGUSER", &login.user),
+        ("PGPORT", &port),
+        ("PGUSER", owner.unwrap_or(&login.user)),
         ("PGDATABASE", &login.database),
         ("PGCLIENTENCODING", "UTF8"),
         ("PGGSSENCMODE", "disable"),
         ("PGSSLMODE", "allow"),
         // A policy would hide rows silently, and with this it is an error.
         ("PGOPTIONS", "-c row_security=off -c jit=off -c lock_timeout=10s"),
-    ] {
+    ];
+    for (name, value) in variables.into_iter().chain(password.as_deref().map(|password| ("PGPASSWORD", password))) {
         command.env.retain(|variable| variable.split('=').next() != Some(name));
         command.env.push(format!("{name}={value}"));
     }
@@ -77,18 +116,31 @@ pub(super) struct Dump {
     rows: BTreeMap<String, i64>,
     pub(super) columns: BTreeSet<String>,
     pub(super) unreadable: BTreeSet<String>,
+    /// The other accounts that may read more tables.
+    pub(super) owners: Vec<String>,
     pub(super) keys: Keys,
     bytes: usize,
     error: Option<String>,
 }
 
+/// A line about the schema.
 #[derive(Deserialize)]
-struct Column {
-    name: String,
-    is_number: bool,
-    /// The table that it refers to.
-    target: Option<String>,
-    unreadable_table: Option<String>,
+#[serde(untagged)]
+enum Fact {
+    Column {
+        name: String,
+        is_number: bool,
+        /// The table that it refers to.
+        target: Option<String>,
+        unreadable_table: Option<String>,
+    },
+    Owner {
+        owner: String,
+    },
+    Partition {
+        partition: String,
+        parent: String,
+    },
 }
 
 /// Turns the numbers that a float would round into strings.
@@ -135,15 +187,17 @@ impl Dump {
         match line.as_bytes().first() {
             _ if self.bytes > MAX_MIB << 20 => {}
             Some(b'[') => *self.rows.entry(line).or_default() += 1,
-            Some(b'{') => {
-                let Ok(Column { name, is_number, target, unreadable_table }) = serde_json::from_str(&line) else {
-                    return;
-                };
-                self.keys.numbers.extend((is_number && target.is_none()).then(|| name.clone()));
-                self.keys.references.extend(target.map(|table| (name.clone(), table)));
-                self.unreadable.extend(unreadable_table);
-                self.columns.insert(name);
-            }
+            Some(b'{') => match serde_json::from_str(&line) {
+                Ok(Fact::Column { name, is_number, target, unreadable_table }) => {
+                    self.keys.numbers.extend((is_number && target.is_none()).then(|| name.clone()));
+                    self.keys.references.extend(target.map(|table| (name.clone(), table)));
+                    self.unreadable.extend(unreadable_table);
+                    self.columns.insert(name);
+                }
+                Ok(Fact::Owner { owner }) => self.owners.push(owner),
+                Ok(Fact::Partition { partition, parent }) => _ = self.keys.parents.insert(partition, parent),
+                Err(_) => {}
+            },
             Some(_) => _ = self.error.get_or_insert(line),
             None => {}
         }

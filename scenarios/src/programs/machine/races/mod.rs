@@ -2,8 +2,10 @@
 //!
 //! A trial repeats the recorded run until the suite is about to send the first request. The test
 //! machine then stands still while a `driver` follows its `script`. A `gate` watches and holds the
-//! application's statements, and a `dump` reads the tables.
+//! application's statements, and a `dump` reads the tables with one of the `accounts`.
 
+mod accounts;
+mod content;
 mod driver;
 mod dump;
 mod gate;
@@ -45,6 +47,10 @@ impl Races {
     /// Returns whether the segment begins the trial, and so must be withheld. `after_test` is
     /// `None` until a suite has started.
     pub(super) fn observe(&mut self, segment: &Segment<'_>, after_test: Option<&str>, config: &Config) -> bool {
+        // PostgreSQL accepts TLS with this one byte. Pools connect before the suite starts.
+        self.recording.has_encrypted_database |= segment.data == b"S"
+            && segment.conversation.protocol() == Some("TLS")
+            && !segment.messages.responses.is_empty();
         let Some(after_test) = after_test else { return false };
         let is_of_suite = config.is_client(segment.connection.client);
         let is_sent_by_suite = is_of_suite && !segment.is_from_server;

@@ -1,15 +1,20 @@
-//! The HTTP requests of a suite that write, each with its bytes and its statements.
+//! The HTTP requests of a suite that use PostgreSQL, each with its bytes and its statements.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::take;
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::digest::digest_of;
+use shaketable_verdicts::races::Status;
 
-use super::Segment;
-use crate::programs::machine::requests::http::Response;
+use super::{Segment, content};
+use crate::programs::machine::requests::http::{Extent, Response};
 use crate::programs::machine::traffic::{Login, statement};
 use crate::runtime::races::{ANY_TABLE, Nth, Writer};
 
-const MAX_WRITERS: usize = 1_000;
+/// The most requests that write, and the most that do not.
+const MAX_REQUESTS: usize = 1_000;
+const MAX_TOKENS: usize = 100_000;
 const MAX_REQUEST_BYTES: usize = 256 << 10;
 const MAX_STATEMENTS: usize = 1_000;
 
@@ -22,7 +27,7 @@ pub(super) struct Request {
     pub(super) server: Server,
     pub(super) bytes: Vec<u8>,
     /// The status that the suite has got.
-    pub(super) status: u16,
+    pub(super) status: Status,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -35,9 +40,7 @@ pub(super) struct Database {
 pub(super) struct Exchange {
     pub(super) writer: Writer,
     pub(super) request: Request,
-    /// See [`Races::position`](super::Races).
-    pub(super) position: u64,
-    /// That of its last write. Behind a connection pooler, it is the server itself.
+    /// That of its last write, or else of its last read. Behind a pooler, it is the server itself.
     pub(super) database: Option<Database>,
     /// The number of requests in its bytes. Only a pipeline has several.
     requests: usize,
@@ -48,17 +51,57 @@ pub(super) struct Exchange {
 #[derive(Clone, Default)]
 pub(in crate::programs) struct Recording {
     pub(super) exchanges: Vec<Exchange>,
-    /// The number of writing requests that are pipelined, or beyond a limit.
+    /// The number of requests that are pipelined, or beyond a limit.
     pub(in crate::programs) omitted: u64,
-    /// The requests without a response, by the serial number of their connection.
+    /// The kinds and statuses of the requests that might write, but fail or send no statement.
+    pub(in crate::programs) unusable: BTreeSet<(String, Status)>,
+    pub(in crate::programs) has_encrypted_database: bool,
+    /// The digest of each token, with the position of the request whose response had it first.
+    origins: BTreeMap<u64, Option<u64>>,
+    /// The requests without a complete response, by the serial number of their connection.
     open: BTreeMap<u64, Exchange>,
     /// The number of requests of each kind after each test.
     counts: BTreeMap<(String, String), u64>,
 }
 
 impl Segment<'_> {
-    fn server(&self) -> Server {
+    pub(super) fn server(&self) -> Server {
         (self.connection.server.index(), self.connection.flow.source_port())
+    }
+}
+
+/// Returns the lines of an HTTP message before its body.
+fn head(message: &[u8]) -> String {
+    let end = message.windows(4).position(|bytes| bytes == b"\r\n\r\n").unwrap_or(message.len());
+    String::from_utf8_lossy(&message[..end]).into_owned()
+}
+
+impl Request {
+    /// Parses its response so far. A body that is invalid or too large counts as empty.
+    pub(super) fn response(&self, bytes: &[u8]) -> Option<Response> {
+        let method = if self.bytes.starts_with(b"HEAD ") { "HEAD" } else { "GET" };
+        Response::parse(bytes, method).or_else(|_| Response::parse(bytes, "HEAD")).ok()?
+    }
+
+    /// Returns whether it has a header with the name in this line.
+    fn has_header(&self, line: &str) -> bool {
+        head(&self.bytes).lines().skip(1).any(|own| own.split(':').next() == line.split(':').next())
+    }
+}
+
+impl Exchange {
+    fn new(server: Server, position: u64, after_test: &str) -> Exchange {
+        Exchange {
+            writer: Writer { after_test: after_test.to_owned(), position, ..Writer::default() },
+            request: Request { server, bytes: Vec::new(), status: Status::Unsent },
+            database: None,
+            requests: 0,
+            response: Vec::new(),
+        }
+    }
+
+    fn is_answered(&self) -> bool {
+        self.request.status != Status::Unsent
     }
 }
 
@@ -67,68 +110,176 @@ impl Recording {
         self.exchanges.iter().map(|exchange| &exchange.writer)
     }
 
+    /// Returns the recording at the end of the run.
+    pub(in crate::programs) fn finished(&self) -> Recording {
+        let mut recording = self.clone();
+        recording.close_answered();
+        Recording { origins: BTreeMap::new(), ..recording }
+    }
+
+    /// A body without a length ends with its connection, which no segment shows.
+    fn close_answered(&mut self) {
+        for (_, exchange) in Vec::from_iter(self.open.extract_if(.., |_, exchange| exchange.is_answered())) {
+            self.close(exchange);
+        }
+    }
+
+    fn number(&mut self, after_test: &str, kind: String) -> Nth {
+        let count = self.counts.entry((after_test.to_owned(), kind.clone())).or_default();
+        *count += 1;
+        Nth { kind, nth: *count }
+    }
+
     pub(super) fn on_http(&mut self, segment: &Segment<'_>, position: u64, after_test: &str) {
         if segment.is_from_server {
-            return self.on_response(segment);
+            return self.on_response(segment.serial, segment.data);
         }
-        let exchange = self.open.entry(segment.serial).or_insert_with(|| Exchange {
-            writer: Writer {
-                after_test: after_test.to_owned(),
-                name: Nth { kind: String::new(), nth: 0 },
-                statements: Vec::new(),
-            },
-            request: Request { server: segment.server(), bytes: Vec::new(), status: 0 },
-            position,
-            database: None,
-            requests: 0,
-            response: Vec::new(),
-        });
+        self.close_answered();
+        let known = self.open.remove(&segment.serial);
+        let mut exchange = known.unwrap_or_else(|| Exchange::new(segment.server(), position, after_test));
         if exchange.request.bytes.len() <= MAX_REQUEST_BYTES {
             exchange.request.bytes.extend(segment.data);
         }
         for (_, class) in &segment.messages.requests {
-            let count = self.counts.entry((after_test.to_owned(), class.kind.clone())).or_default();
-            *count += 1;
-            exchange.writer.name = Nth { kind: class.kind.clone(), nth: *count };
+            exchange.writer.on_route = self.number(after_test, class.kind.clone());
             exchange.requests += 1;
+        }
+        self.open.insert(segment.serial, exchange);
+    }
+
+    fn on_response(&mut self, connection: u64, data: &[u8]) {
+        let Some(mut exchange) = self.open.remove(&connection) else { return };
+        exchange.response.extend(data);
+        let response = exchange.request.response(&exchange.response);
+        exchange.request.status = response.as_ref().map_or(Status::Unsent, |response| Status::Code(response.status));
+        let is_partial = match response {
+            Some(response) => response.extent != Extent::Complete,
+            None => Response::parse(&exchange.response, "HEAD").is_ok(),
+        };
+        if is_partial && exchange.response.len() <= MAX_REQUEST_BYTES {
+            self.open.insert(connection, exchange);
+        } else {
+            self.close(exchange);
         }
     }
 
-    fn on_response(&mut self, segment: &Segment<'_>) {
-        let Some(mut exchange) = self.open.remove(&segment.serial) else { return };
-        exchange.response.extend(segment.data);
-        let is_whole = exchange.requests == 1 && exchange.request.bytes.len() <= MAX_REQUEST_BYTES;
-        match Response::parse(&exchange.response, "HEAD") {
-            Ok(None) if exchange.response.len() <= MAX_REQUEST_BYTES => _ = self.open.insert(segment.serial, exchange),
-            // A request that always fails has no serial behaviour to compare with.
-            Ok(Some(Response { status: status @ ..500, .. })) if exchange.database.is_some() => {
-                exchange.request.status = status;
-                if is_whole && self.exchanges.len() < MAX_WRITERS {
-                    let index = self.exchanges.partition_point(|earlier| earlier.position < exchange.position);
-                    self.exchanges.insert(index, Exchange { response: Vec::new(), ..exchange });
-                } else {
-                    self.omitted += 1;
-                }
-            }
-            _ => {}
+    /// Keeps an exchange if it can be paired, and notes it otherwise.
+    fn close(&mut self, mut exchange: Exchange) {
+        let (bytes, Exchange { writer, request, .. }) = (take(&mut exchange.response), &mut exchange);
+        let Some(response) = request.response(&bytes) else { return };
+        let sent = [head(&request.bytes), content::request_body(&request.bytes)];
+        let received = [head(&bytes), content::body(&response)];
+        request.status = content::status(response.status, &received[1]);
+        (writer.status, writer.needs) = (request.status, self.needs(&sent));
+        self.note_tokens(&sent, None);
+        self.note_tokens(&received, Some(writer.position));
+
+        let operation = content::operation(&sent[1]);
+        writer.name = match &operation {
+            Some(operation) => self.number(&writer.after_test, format!("{} {}", writer.on_route.kind, operation.name)),
+            None => writer.on_route.clone(),
+        };
+        let is_safe = ["GET ", "HEAD ", "OPTIONS "].iter().any(|method| sent[0].starts_with(method))
+            || operation.is_some_and(|operation| operation.is_query);
+        let Exchange { writer, request, database, requests, .. } = &exchange;
+        if !writer.has_written && (is_safe || *requests == 0) {
+            return;
         }
+        let is_full = self.writers().filter(|other| other.has_written == writer.has_written).count() == MAX_REQUESTS;
+        // A request that always fails has no serial behaviour to compare with.
+        if database.is_none() || response.status >= 500 {
+            self.unusable.insert((writer.name.kind.clone(), request.status));
+        } else if is_full || *requests != 1 || request.bytes.len() > MAX_REQUEST_BYTES {
+            self.omitted += 1;
+        } else {
+            let index = self.exchanges.partition_point(|earlier| earlier.writer.position < writer.position);
+            self.exchanges.insert(index, exchange);
+        }
+    }
+
+    fn note_tokens(&mut self, message: &[String; 2], origin: Option<u64>) {
+        for token in message.iter().flat_map(|part| content::tokens(part)).take(MAX_TOKENS - self.origins.len()) {
+            self.origins.entry(digest_of(&token)).or_insert(origin);
+        }
+    }
+
+    /// Returns the positions of the requests from whose responses a request has taken a token. A
+    /// header that both have does not count, because some servers renew a cookie in each response.
+    fn needs(&self, [head, body]: &[String; 2]) -> BTreeSet<u64> {
+        let mut positions = BTreeSet::new();
+        for part in head.lines().chain([body.as_str()]) {
+            let origins = content::tokens(part).filter_map(|token| *self.origins.get(&digest_of(&token))?);
+            let sources = origins.filter_map(|origin| self.exchanges.iter().rfind(|it| it.writer.position == origin));
+            positions.extend(sources.filter(|it| !it.request.has_header(part)).map(|it| it.writer.position));
+        }
+        positions
     }
 
     /// Adds statements to the requests in progress. One of a background job only costs a trial.
     pub(super) fn on_sql(&mut self, segment: &Segment<'_>) {
         for (request, class) in &segment.messages.requests {
             let Some(statement) = statement(request, class).filter(|_| !self.open.is_empty()) else { continue };
-            for exchange in self.open.values_mut() {
+            for exchange in self.open.values_mut().filter(|exchange| !exchange.is_answered()) {
                 // Most functions only compute, and a `GET` that writes has other statements too.
                 let may_call_writer = !exchange.request.bytes.starts_with(b"GET ");
-                if statement.writes.iter().any(|table| table != ANY_TABLE || may_call_writer) {
+                let writes = statement.writes.iter().any(|table| table != ANY_TABLE || may_call_writer);
+                if writes || !exchange.writer.has_written {
                     exchange.database =
                         segment.conversation.login.clone().map(|login| Database { server: segment.server(), login });
                 }
+                exchange.writer.has_written |= writes;
                 if exchange.writer.statements.len() < MAX_STATEMENTS {
                     exchange.writer.statements.push(statement.clone());
                 }
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Records requests that only read. Each response arrives byte by byte, and has no length.
+    fn record(exchanges: &[(&str, &str)]) -> Recording {
+        let mut recording = Recording::default();
+        for (position, (request, response)) in (0..).zip(exchanges) {
+            let expand = |text: &str| text.replace('|', "\r\n").replace("ID", "3f2b8c1e9a4d").into_bytes();
+            let login = Login { user: String::new(), database: String::new() };
+            let database = Some(Database { server: (0, 0), login });
+            let mut exchange = Exchange { database, requests: 1, ..Exchange::new((0, 0), position, "") };
+            exchange.request.bytes = expand(request);
+            exchange.writer.on_route = recording.number("", "POST /".to_owned());
+            recording.open.insert(position, exchange);
+            expand(&format!("HTTP/1.0 {response}")).chunks(1).for_each(|byte| recording.on_response(position, byte));
+        }
+        recording.finished()
+    }
+
+    #[test]
+    fn an_operation_keeps_its_number_on_its_route() {
+        let recording = record(&[
+            (r#"POST /||{"query": "{me}"}"#, "200 -||"),
+            (r#"POST /||{"query": "mutation {tag}"}"#, "500 -||"),
+            (r#"POST /||{"query": "mutation {pay}"}"#, r#"200 -||{"errors": [1]}"#),
+        ]);
+        let kept = recording.writers().map(|it| (it.name.kind.as_str(), it.name.nth, it.on_route.nth, it.status));
+        assert_eq!(Vec::from_iter(kept), [("POST / pay", 1, 3, Status::ErrorInBody(200))]);
+        assert_eq!(recording.unusable, [("POST / tag".to_owned(), Status::Code(500))].into());
+    }
+
+    #[test]
+    fn a_request_needs_the_response_that_had_its_token_first() {
+        for (page, first, response, second, is_needed) in [
+            ("", "POST /||", "200 -||ID", "POST /ID||", true),
+            ("", "POST /||", "303 -|Location: /ID||", "POST /||team=ID", true),
+            ("", "POST /||", "200 -||ID", "POST /|Authorization: ID||", true),
+            ("", "POST /||ID", "200 -||ID", "POST /ID||", false),
+            ("ID", "POST /||", "200 -||ID", "POST /ID||", false),
+            ("", "POST /|Cookie: s=1||", "200 -|Set-Cookie: s=ID||", "POST /|Cookie: s=ID||", false),
+        ] {
+            let recording = record(&[("GET /||", &format!("200 -||{page}")), (first, response), (second, "200 -||")]);
+            assert_eq!(recording.exchanges[1].writer.needs.contains(&1), is_needed, "{first} {second}");
         }
     }
 }

@@ -68,7 +68,7 @@ fn serial(first: usize, variant: Variant) -> Vec<Step> {
 }
 
 impl Script {
-    /// Returns `None` unless the suite sends both requests, and they write.
+    /// Returns `None` unless the suite sends both requests, and they use the database.
     pub(in crate::programs) fn new(
         trial: &RaceTrial,
         control: Option<Control>,
@@ -78,7 +78,7 @@ impl Script {
             recording
                 .exchanges
                 .iter()
-                .find(|one| one.writer.after_test == trial.pair.after_test && one.writer.name == *name)
+                .find(|one| one.writer.after_test == trial.pair.after_test && one.writer.names().contains(&name))
         });
         let (first, second) = first.zip(second)?;
         let own = match control {
@@ -89,9 +89,9 @@ impl Script {
             Some(Control::Serial(first, variant)) => serial(first, variant),
         };
         Some(Script {
-            position: first.position.min(second.position),
+            position: first.writer.position.min(second.writer.position),
             requests: [first.request.clone(), second.request.clone()],
-            database: first.database.clone()?,
+            database: if first.writer.has_written { first } else { second }.database.clone()?,
             steps: [vec![Step::Settle, Step::Dump, Step::Snapshot], own, vec![Step::Settle, Step::Dump]].concat(),
         })
     }

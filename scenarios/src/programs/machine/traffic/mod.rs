@@ -17,4 +17,5 @@ pub(in crate::programs) use effect::Effect;
 pub(in crate::programs) use kinds::EXCHANGE;
 pub(in crate::programs) use log::{Hit, RequestLog};
 pub(super) use log::{RequestKey, Route};
+pub(super) use sql::without_literals;
 pub(super) use statement::statement;

@@ -70,13 +70,22 @@ fn after_special_literal(text: &str) -> Option<&str> {
 }
 
 /// Replaces each comment and each string literal by a space.
-pub(super) fn code(mut rest: &str) -> String {
+pub(super) fn code(text: &str) -> String {
+    without_literals(text, " ")
+}
+
+/// Replaces each comment by a space, and each string literal by `mask`.
+pub(in crate::programs) fn without_literals(mut rest: &str, mask: &str) -> String {
     let mut code = String::new();
     while let Some(letter) = rest.chars().next() {
         let skip = |(open, close)| Some(rest.strip_prefix(open)?.split_once(close).map_or("", |(_, after)| after));
         let after = [("--", "\n"), ("/*", "*/"), ("'", "'")].into_iter().find_map(skip);
         let after = after.or_else(|| after_special_literal(rest).filter(|_| !code.ends_with(is_in_name)));
-        code.push(if after.is_some() { ' ' } else { letter });
+        match (after, letter) {
+            (None, _) => code.push(letter),
+            (Some(_), '-' | '/') => code.push(' '),
+            (Some(_), _) => code.push_str(mask),
+        }
         rest = after.unwrap_or(&rest[letter.len_utf8()..]);
     }
     code

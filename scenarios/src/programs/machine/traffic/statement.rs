@@ -11,14 +11,15 @@ use crate::runtime::races::{ANY_TABLE, Statement};
 pub(in crate::programs) fn statement(request: &Decoded, class: &Class) -> Option<Statement> {
     let code = sql::code(&request.sql.statement).to_lowercase();
     let mut words = sql::words(&code);
-    words.retain(|word| *word != "only");
+    words.retain(|word| !["only", "lateral"].contains(word));
     let verb = *words.first()?;
     let mut statement = Statement { kind: class.kind.clone(), ..Statement::default() };
     for (index, word) in words.iter().enumerate() {
-        let table = words.get(index + 1).and_then(|name| name.rsplit('.').next()).map(|name| name.replace('"', ""));
+        let name = words.get(index + 1).filter(|name| !["select", "values", "with"].contains(name));
+        let table = name.and_then(|name| name.rsplit('.').next()).map(|name| name.replace('"', ""));
         match (words[..index].last().copied().unwrap_or_default(), *word) {
             ("for" | "key", "update" | "share") => statement.locks = true,
-            ("do" | "then", "update") => {}
+            ("do" | "then" | "on", "update") | ("distinct", "from") => {}
             (_, "update") | ("insert" | "merge", "into") | ("delete", "from") => statement.writes.extend(table),
             (_, "from" | "join") => statement.reads.extend(table),
             _ => {}
@@ -27,7 +28,11 @@ pub(in crate::programs) fn statement(request: &Decoded, class: &Class) -> Option
     // In a query of a table, a function almost always computes a value.
     let calls_function =
         class.effect == Effect::Write && statement.reads.iter().all(|name| code.contains(&format!("{name}(")));
-    if statement.writes.is_empty() && (calls_function || ["call", "do", "execute", "copy", "truncate"].contains(&verb))
+    // Some applications make sure of their schema in each request.
+    let ensures_schema = verb == "create" && words.windows(3).any(|three| three == ["if", "not", "exists"]);
+    if statement.writes.is_empty()
+        && !ensures_schema
+        && (calls_function || ["call", "do", "execute", "copy", "truncate"].contains(&verb))
     {
         statement.writes.insert(ANY_TABLE.to_owned());
     }
@@ -52,5 +57,10 @@ fn a_statement_has_its_tables() {
         "|a,b|false"
     );
     assert_eq!(tables("UPDATE ONLY a SET x = 1 FROM b"), "b|a|false");
+    assert_eq!(
+        tables("SELECT n FROM (SELECT n FROM a) x JOIN LATERAL (VALUES (1)) y ON n IS DISTINCT FROM m"),
+        "a||false"
+    );
+    assert_eq!(tables("CREATE TABLE IF NOT EXISTS a (b int REFERENCES c ON UPDATE CASCADE)"), "||false");
     assert_eq!([tables("SELECT pay(3)"), tables("SELECT * FROM pay(3)")], ["|*|false", "pay|*|false"]);
 }
