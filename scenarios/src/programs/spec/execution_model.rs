@@ -87,6 +87,8 @@ pub(in crate::programs) enum Feature {
     RustNames,
     /// Faults count the exchanges of undecoded protocols, and select SQL without its comments.
     AllRequests,
+    /// A race reads hidden tables as their owner, and partitions as their table.
+    OwnerDumps,
     /// A suite finds its project at its own path too, with the order of its files' times.
     ProjectAsOnHost,
     /// Tests wait for late ports, and reach the services on the host's network.
@@ -100,8 +102,7 @@ impl Feature {
     fn since(self) -> u64 {
         use Feature::*;
         match self {
-            LongCrashReports => 6,
-            SharedDiscovery | CrashLoops => 6,
+            LongCrashReports | SharedDiscovery | CrashLoops | OwnerDumps => 6,
             SyncedStartup | AdaptiveStartTimeout | StartDateOfImages => 3,
             LongRecovery | VerifiedRecovery | LifeCycleChecks | PeerTracking | ServiceReadiness => 3,
             HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,

@@ -42,7 +42,7 @@ impl FaultHandler for Cluster {
             diagnosis.unflushed.extend(host.machine.borrow().has_unflushed_records().then_some(host.node));
         }
         let Faults { requests, races, .. } = &*self.faults.borrow();
-        let (requests, recording) = (requests.clone(), Arc::new(races.recording.clone()));
+        let (requests, recording) = (requests.clone(), Arc::new(races.recording.finished()));
         let race = races.driver.as_ref().and_then(|driver| driver.result.clone());
         let errors = self.evidence.borrow().errors.clone();
         diagnosis.requests = Some(Arc::new(Observed {

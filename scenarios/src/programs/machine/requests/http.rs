@@ -113,7 +113,7 @@ impl Response {
     }
 
     /// Returns the response with its decompressed body.
-    pub(super) fn decode(&self) -> Result<Reply, Failure> {
+    pub(in crate::programs) fn decode(&self) -> Result<Reply, Failure> {
         let reader: Box<dyn Read> = match self.lowercase_header("content-encoding").as_deref() {
             _ if self.body.is_empty() => return Ok(self.head()),
             None | Some("identity") => Box::new(&self.body[..]),

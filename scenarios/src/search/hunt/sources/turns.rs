@@ -97,7 +97,7 @@ impl Sources<'_> {
             // Most applications never retry, so they have more races than bugs with lost responses.
             Races.extend(self, lane, turn, if lane.requests.unconfirmed() == 0 { 4 * BLOCK } else { 0 });
             let others = turn.len().div_ceil(2 * BLOCK).max(1);
-            let has_tried_pairs = lane.races.pending(self.shard).next().is_some_and(|next| next.hold.is_some());
+            let has_tried_pairs = lane.races.pending(self.shard).next().is_some_and(|next| lane.races.has_tried(next));
             Patterns.extend(self, lane, turn, usize::from(has_tried_pairs && turn.len() >= BLOCK));
             return Requests.extend(self, lane, turn, others);
         }
