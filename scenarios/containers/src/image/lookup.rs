@@ -122,12 +122,20 @@ fn is_layout(path: &Path) -> bool {
 /// Returns whether a directory has the sources of an image. After `COPY . /`, a root file system
 /// has a Dockerfile too, but also a shell or the mount points of a container.
 fn is_build_context(directory: &Path) -> bool {
+    let has_any = |paths: &[&str]| paths.iter().any(|path| directory.join(path).symlink_metadata().is_ok());
+    // A distroless image has no shell, and `COPY . /app` leaves a Dockerfile in it.
+    let depth = if has_any(&["etc/passwd", "lib64", "usr/lib"]) { 0 } else { 3 };
+    !is_layout(directory) && !has_any(&["bin/sh", "proc"]) && has_recipe(directory, depth)
+}
+
+/// Returns whether a directory has a Dockerfile, at most `depth` directories below it.
+fn has_recipe(directory: &Path, depth: u8) -> bool {
     let is_recipe =
         |name: &str| name.split(['.', '-', '_']).any(|part| ["dockerfile", "containerfile"].contains(&part));
-    let mut entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    entries.any(|entry| is_recipe(&entry.file_name().to_string_lossy().to_lowercase()))
-        && !is_layout(directory)
-        && !["bin/sh", "proc"].iter().any(|path| directory.join(path).symlink_metadata().is_ok())
+    fs::read_dir(directory).into_iter().flatten().flatten().any(|entry| {
+        is_recipe(&entry.file_name().to_string_lossy().to_lowercase())
+            || (depth > 0 && entry.file_type().is_ok_and(|kind| kind.is_dir()) && has_recipe(&entry.path(), depth - 1))
+    })
 }
 
 /// Returns the archives and directories that may contain images.

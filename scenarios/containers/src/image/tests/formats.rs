@@ -153,6 +153,7 @@ fn the_sources_of_an_image_are_not_an_image() {
         ("c", "Dockerfile.dev"),
         ("d", "d.dockerfile"),
         ("e", "Dockerfile-dev"),
+        ("f", "docker/prod/Dockerfile"),
     ] {
         project.write(&format!("images/{name}/{recipe}"), "");
         assert_refused(project.load(name), "pull or build it");
@@ -160,6 +161,8 @@ fn the_sources_of_an_image_are_not_an_image() {
     assert_eq!(project.files("./images/a"), "Dockerfile=");
     project.write("images/a/bin/sh", "");
     assert_eq!(project.files("a"), "Dockerfile=, bin/sh=");
+    project.write("images/f/etc/passwd", "");
+    assert_eq!(project.files("f"), "docker/prod/Dockerfile=, etc/passwd=");
 }
 
 #[test]
