@@ -23,6 +23,9 @@ impl Ci {
         let tested: Vec<&Tested> = examined.iter().map(|examined| &examined.tested).collect();
         let mut head = Vec::from_iter(self.left_out().map(Part::Text));
         head.push(Part::Table(self.parts()));
+        head.extend(
+            self.regressions.cases.iter().filter_map(|case| checklist.stored_settings_note(case)).map(Part::Text),
+        );
         let (broken, unknown) = failures(self, &examined);
         let mut wrong = vec![Part::Table(by_signature(&tested))];
         wrong.extend(with_timelines(details_that_fit(broken), &tested));

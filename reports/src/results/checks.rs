@@ -137,6 +137,8 @@ pub fn not_checked(checks: &[Check], runs: &Verdicts<'_>) -> Vec<String> {
 #[derive(Clone, Default, Debug)]
 pub struct Checklist {
     checks: Map<String, Vec<Check>>,
+    /// Why a case has used its stored settings.
+    pub(super) stored_settings: Map<String, &'static str>,
     statistics: Map<String, Statistics>,
     outages: Map<String, (u64, Outage)>,
     configurations: Map<String, Configuration>,

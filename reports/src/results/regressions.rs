@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use shaketable_verdicts::result::Facts;
 
+use super::checks::Checklist;
 use super::exit::Exit;
 use super::outcome::exit_of;
 use super::replay::{Expects, Replayed};
@@ -95,6 +96,34 @@ pub fn regressions_json(regressions: &Regressions) -> Value {
         "asked": regressions.asked,
         "cases": regressions.cases.iter().map(case_json).collect::<Vec<_>>(),
     })
+}
+
+#[doc(hidden)]
+impl Checklist {
+    /// Adds the names of the cases that have used their stored settings, each with the reason.
+    #[must_use]
+    pub fn with_stored_settings(mut self, cases: impl IntoIterator<Item = (String, &'static str)>) -> Checklist {
+        for (name, reason) in cases {
+            self.stored_settings.insert(name, reason);
+        }
+        self
+    }
+
+    pub(crate) fn stored_settings_note(&self, case: &Case) -> Option<String> {
+        let name = &case.replayed.scenario;
+        self.stored_settings.get(name).map(|reason| format!("{name} used its stored settings ({reason})"))
+    }
+
+    /// [`regressions_json()`], with the field `stored-settings` in each case that has used them.
+    pub fn regressions_json(&self, regressions: &Regressions) -> Value {
+        let mut json = regressions_json(regressions);
+        for (index, case) in regressions.cases.iter().enumerate() {
+            if let Some(reason) = self.stored_settings.get(&case.replayed.scenario) {
+                json["cases"][index]["stored-settings"] = json!(reason);
+            }
+        }
+        json
+    }
 }
 
 pub(crate) fn case_json(case: &Case) -> Value {

@@ -6,6 +6,7 @@ use shaketable_sim::sort::CompactSort;
 use super::replay::{faithfulness, sentence};
 use super::report_block::Block;
 use crate::program::command;
+use crate::results::checks::Checklist;
 use crate::results::exit::Exit;
 use crate::results::regressions::{Case, Kept, Regressions};
 use crate::results::replay::{Expects, Judgement};
@@ -48,14 +49,24 @@ impl Case {
 /// The result of `regress` for a terminal: a table of all cases, then those that are not as
 /// expected.
 pub fn regressions(regressions: &Regressions, style: Style) -> String {
-    let mut parts = vec![overview(&regressions.cases, style)];
-    let mut amiss: Vec<&Case> = regressions.cases.iter().filter(|case| case.exit() != Exit::Pass).collect();
-    // The most serious case comes last.
-    amiss.compact_sort_by_key(|case| case.exit().weight());
-    parts.push(format!("{}\n", conclusion(regressions, amiss.len() as u64, style)));
-    parts.extend(amiss.into_iter().map(|case| block(case, style)));
-    parts.retain(|part| !part.is_empty());
-    parts.join("\n")
+    Checklist::default().regressions(regressions, style)
+}
+
+impl Checklist {
+    /// [`regressions()`], with the cases that have used their stored settings.
+    #[doc(hidden)]
+    pub fn regressions(&self, regressions: &Regressions, style: Style) -> String {
+        let notes = regressions.cases.iter().filter_map(|case| self.stored_settings_note(case));
+        let notes = notes.map(|note| style.paint(Tint::Doubtful, &note) + "\n").collect();
+        let mut parts = vec![overview(&regressions.cases, style), notes];
+        let mut amiss: Vec<&Case> = regressions.cases.iter().filter(|case| case.exit() != Exit::Pass).collect();
+        // The most serious case comes last.
+        amiss.compact_sort_by_key(|case| case.exit().weight());
+        parts.push(format!("{}\n", conclusion(regressions, amiss.len() as u64, style)));
+        parts.extend(amiss.into_iter().map(|case| block(case, style)));
+        parts.retain(|part| !part.is_empty());
+        parts.join("\n")
+    }
 }
 
 fn overview(cases: &[Case], style: Style) -> String {

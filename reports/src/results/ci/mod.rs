@@ -16,7 +16,7 @@ use super::checks::Checklist;
 use super::exit::Exit;
 use super::json::scenario as scenario_json;
 use super::outcome::exit_of;
-use super::regressions::{Case, Regressions, regressions_json};
+use super::regressions::{Case, Regressions};
 use super::summary::{Found, Outcome, Tested};
 
 pub(crate) use status::Failure;
@@ -233,7 +233,7 @@ fn join(known: &mut Tested, later: Tested) {
 /// - `own`, and `scenarios` in `fresh`, have the format of a [sweep](mod@crate::json). Each
 ///   scenario also has `properties`, with `name`, `status` (`held`, `broken`, `unsteady`,
 ///   `unknown`) and `why`.
-/// - `regressions` has the format of [its own report](regressions_json).
+/// - `regressions` has the format of [its own report](crate::regressions_json).
 pub fn ci_json(ci: &Ci) -> Value {
     Checklist::default().ci_json(ci)
 }
@@ -249,7 +249,7 @@ impl Checklist {
             "exit": ci.exit().code(),
             "left-out": ci.left_out(),
             "own": all(&ci.own),
-            "regressions": regressions_json(&ci.regressions),
+            "regressions": self.regressions_json(&ci.regressions),
             "fresh": ci.fresh.as_ref().map(fresh),
         })
     }

@@ -10,7 +10,6 @@ use crate::results::evidence::Evidence;
 use crate::results::exit::Exit;
 use crate::results::summary::{Outcome, Tested};
 use crate::text::failure;
-use crate::text::regressions::regressions;
 use crate::text::report_block::Block;
 use crate::text::summary::{coverage, excused, gaps, overview, properties};
 use crate::text::{Style, Tint, counted, evidence, grouped};
@@ -36,8 +35,11 @@ impl Checklist {
             parts.push(part("scenarios", &ci.own, coverage(&own, style) + &gaps(&own, self, style), style));
         }
         if ci.regressions.asked > 0 {
-            let text =
-                format!("{}\n\n{}", style.paint(Tint::Strong, "regression cases"), regressions(&ci.regressions, style));
+            let text = format!(
+                "{}\n\n{}",
+                style.paint(Tint::Strong, "regression cases"),
+                self.regressions(&ci.regressions, style)
+            );
             parts.push((ci.regressions.exit(), text));
         }
         if let Some(fresh) = &ci.fresh {

@@ -27,7 +27,7 @@ impl Checklist {
         let mut report = Report::new("shaketable");
         report.add_test_suites(ci.own.iter().map(|examined| suite(examined, "", self)));
         if ci.regressions.asked > 0 {
-            report.add_test_suite(regressions(ci));
+            report.add_test_suite(regressions(ci, self));
         }
         if let Some(fresh) = &ci.fresh {
             for examined in &fresh.scenarios {
@@ -130,9 +130,9 @@ fn skipped(why: &str) -> TestCaseStatus {
     status
 }
 
-fn regressions(ci: &Ci) -> TestSuite {
+fn regressions(ci: &Ci, checklist: &Checklist) -> TestSuite {
     let mut suite = TestSuite::new("regressions");
-    suite.add_test_cases(ci.regressions.cases.iter().map(regression));
+    suite.add_test_cases(ci.regressions.cases.iter().map(|case| regression(case, checklist)));
     let left = ci.regressions.asked - ci.regressions.cases.len() as u64;
     if left > 0 {
         let mut case = TestCase::new("remaining cases", skipped(&format!("{left} did not run")));
@@ -142,7 +142,7 @@ fn regressions(ci: &Ci) -> TestSuite {
     suite
 }
 
-fn regression(case: &Case) -> TestCase {
+fn regression(case: &Case, checklist: &Checklist) -> TestCase {
     let kind = match case.exit() {
         Exit::Pass => None,
         Exit::Inconclusive | Exit::NothingTested => Some(TestCaseStatus::skipped()),
@@ -160,6 +160,9 @@ fn regression(case: &Case) -> TestCase {
     };
     let mut test = TestCase::new(case.replayed.scenario.as_str(), status);
     test.set_classname("regressions");
+    if let Some(note) = checklist.stored_settings_note(case) {
+        test.set_system_out(note);
+    }
     test.extra.insert("file".into(), case.replayed.scenario.as_str().into());
     test
 }
