@@ -8,7 +8,8 @@ use shaketable_sim::rng::{Seed, Stream};
 use crate::generated::{in_parallel, variable};
 use crate::programs::commits::Repository;
 
-const COMMITS_PER_HISTORY: u64 = 12;
+/// Each ordinary change, both fixes, and a revert.
+const COMMITS_PER_HISTORY: u64 = (ORDINARY.len() + FIXES.len() + 1) as u64;
 
 /// A smaller sample says little about a share of 95%.
 const MIN_SAMPLE: u64 = 200;
@@ -55,19 +56,22 @@ fn has_bug(repository: &Repository) -> bool {
     !repository.deduplicates && !repository.code.contains(&"fixed")
 }
 
+/// Returns every kind of change once, in a random order with the revert between the fixes.
+fn commits(rng: &mut Stream) -> Vec<(&'static str, Change)> {
+    let (mut places, mut fixes) = ([&ORDINARY.map(Some)[..], &[None; 3]].concat(), FIXES);
+    rng.shuffle(&mut places);
+    rng.shuffle(&mut fixes);
+    let mut others = [fixes[0], REVERT, fixes[1]].into_iter();
+    places.into_iter().filter_map(|change| change.or_else(|| others.next())).collect()
+}
+
 /// Returns the kind and the first result of each commit.
 fn history(seed: u64) -> Vec<(&'static str, String)> {
     let rng = &mut Seed(seed).stream("history");
     let code: &[&str] = if seed.is_multiple_of(2) { &[] } else { &["aborts"] };
     let mut repository = Repository::new(&format!("history-{seed}"), code, (seed % 4 < 2).then_some(1), seed);
     let (mut is_accepted, mut results) = (false, Vec::new());
-    for number in 0..COMMITS_PER_HISTORY {
-        let choices: &[_] = match (rng.below(6), has_bug(&repository)) {
-            (0 | 1, true) => &FIXES,
-            (0, false) => &[REVERT],
-            _ => &ORDINARY,
-        };
-        let (kind, change) = *rng.pick(choices).expect("a choice");
+    for (number, (kind, change)) in (0..).zip(commits(rng)) {
         change(&mut repository, rng, number);
         let mut report = repository.judge();
         results.push((kind, report["result"].as_str().expect("a result").to_owned()));
