@@ -97,6 +97,10 @@ impl Variations<'_> {
         let run = &attempt.run;
         // The harsher faults of a pattern may show other defects, which are left to a hunt.
         if variation == Variation::Patterns && !self.is_reproduced_by(attempt) {
+            // Another cause may only be a new wording of the recorded one.
+            if has_signature(run, &self.recorded.signature) {
+                return Observation::Unclear;
+            }
             let evidence = Evidence {
                 fault_acted: effective_faults(run) > 0,
                 check_followed: is_served(scenario, run) && is_evaluated(&self.recorded.signature, run),

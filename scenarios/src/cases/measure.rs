@@ -16,6 +16,7 @@ const DEFAULT_RUNS: u64 = 300;
 pub(super) fn measure(case: &Scenario, recorded: &mut CaseRecord, limit: Option<u64>) {
     (recorded.failure_rates, recorded.patterns) = Default::default();
     recorded.test = Variations::of(case, recorded).and_then(Variations::sender);
+    recorded.senders = Variations::of(case, recorded).map(|it| it.present_requests().senders).unwrap_or_default();
     let Some(variations) = Variations::of(case, recorded).filter(|_| limit != Some(0)) else { return };
     let is_default = limit.is_none();
     let limit = limit.unwrap_or(DEFAULT_RUNS * variations.effort());
@@ -32,6 +33,7 @@ pub(super) fn measure(case: &Scenario, recorded: &mut CaseRecord, limit: Option<
     // Rare variations can use up all runs, and must not crowd out the patterns.
     let patterns = variations.failing_patterns(if is_default { limit } else { remaining }, Runner::on_all_cores());
     announce_cost(&measurement, patterns.len() as u64);
+    recorded.pattern_window = (!patterns.is_empty()).then(|| variations.as_hunted().fault_window());
     (recorded.failure_rates, recorded.patterns) = (rates, patterns);
 }
 

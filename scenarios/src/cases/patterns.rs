@@ -14,6 +14,7 @@ use shaketable_sim::time::{Instant, Span};
 use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::fix::Variation;
 
+use super::timing::postpone_heal;
 use super::variations::Variations;
 use crate::execution::parallel::WorkItem;
 use crate::execution::run_once::Subject;
@@ -28,6 +29,8 @@ use crate::scenario::auto::{OPERATOR_COMMAND, PatternTrial, Profile, SiteFault, 
 
 /// Every later commit repeats these runs, so their outages are shorter than a hunt's longest.
 const LONGEST_OUTAGE: Span = Span::secs(65);
+
+const KILL_AT: &str = "kill at ";
 
 /// A run, and its name in the case.
 pub(super) type Pattern = (String, Scenario);
@@ -46,6 +49,13 @@ impl Variations<'_> {
             }
         }
         hunted.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
+        // A scenario that has been shortened must not weaken the patterns.
+        if let Some(window) = self.recorded.pattern_window.filter(|window| *window > hunted.fault_window()) {
+            hunted = hunted.with_fault_window(window);
+            // That does not move a stated heal.
+            let shortfall = window - hunted.fault_window();
+            postpone_heal(&mut hunted, shortfall);
+        }
         hunted
     }
 
@@ -88,10 +98,21 @@ impl Variations<'_> {
                 sites.push(&visit.site.name);
                 let trial =
                     SiteTrial { at: visit.at, ..SiteTrial::at_start(visit.node.index(), SiteFault::Kill, false) };
-                patterns.extend(longer.site_trial(trial).map(|run| (format!("kill at {}", visit.site.name), run)));
+                patterns.extend(longer.site_trial(trial).map(|run| (format!("{KILL_AT}{}", visit.site.name), run)));
             }
         }
         Ok(patterns)
+    }
+
+    /// Returns the present patterns that a fix must pass. If a recorded one is gone, its service or
+    /// its file may have been renamed, so all patterns of its family take its place.
+    pub(super) fn required_patterns(self, runner: Runner<'_>) -> Result<Vec<Pattern>, Cancelled> {
+        let recorded = &self.recorded.patterns;
+        let mut present = if recorded.is_empty() { Vec::new() } else { self.patterns(runner)? };
+        let gone = recorded.iter().filter(|name| present.iter().all(|(other, _)| other != *name));
+        let families = Vec::from_iter(gone.map(|name| family(name)));
+        present.retain(|(name, _)| recorded.contains(name) || families.contains(&family(name)));
+        Ok(present)
     }
 
     /// Returns the names of the patterns that have the recorded failure, from at most `limit` runs.
@@ -115,6 +136,11 @@ impl Variations<'_> {
         }
         failing
     }
+}
+
+/// Returns the name of a pattern without its target or its crash site.
+fn family(name: &str) -> &str {
+    if name.starts_with(KILL_AT) { KILL_AT } else { name.rsplit(": ").next().unwrap_or(name) }
 }
 
 /// A kill at a send or a sync leaves the files of an earlier site.

@@ -10,7 +10,7 @@ use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_verdicts::fix::{Conclusion, Replay};
 
 use super::matching::faithful;
-use super::search::{Searched, explain, search};
+use super::search::{Searched, advice_for_new_command, explain, search};
 use super::variations::Variations;
 use crate::execution::failure::has_signature;
 use crate::execution::repetition::{Attempt, Repetition};
@@ -161,6 +161,12 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
     };
     if conclusion == Conclusion::OtherFailure && is_new_failure && has_signature(&run, &recorded.signature) {
         matches.amiss.push(format!("the cause is now: {}", cause.as_deref().unwrap_or("unknown")));
+        if !matches!(case.expect.verdict, Expected::Pass) {
+            matches.parted.push(format!("if it is the same bug: {}", case.refresh_command("--accept cause ")));
+        }
+    }
+    if conclusion == Conclusion::Aborted && case.has_suite() {
+        matches.parted.push(advice_for_new_command(case));
     }
     let is_own_run = !case.protocol.hosted && found.is_none();
     let is_exact = is_own_run && run.digest == recorded.digest && verdict == run.verdict;

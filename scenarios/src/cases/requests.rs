@@ -1,8 +1,9 @@
 //! Finds the request of a suite's case in the present build.
 //!
 //! A fault names its request by the preceding test, which any edit of the suite can change. So the
-//! case is tried on the present requests of its own test. If that test is gone, it is tried on all
-//! requests of the recorded kind. Those can show the bug, but cannot confirm a fix.
+//! case is tried on the present requests of its own test. If that test has lost writes, because it
+//! was split or renamed, the case is also tried on its *heirs*: the tests that have gained requests
+//! of the recorded kind. If the test is gone, those can show the bug, but cannot confirm a fix.
 
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::Value;
@@ -19,6 +20,9 @@ use crate::runtime::executions::Purpose;
 use crate::runtime::races::{RaceTrial, all_trials, trials_like};
 use crate::runtime::requests::{Occasion, RequestReport, RequestSite, SuiteCause, selects_request};
 
+/// Stands for the case's own test among the senders, because its name may change.
+const OWN_TEST: &str = "(this test)";
+
 /// What the present build has in the place of the recorded request.
 #[derive(Default)]
 pub(super) struct Lookup {
@@ -28,7 +32,11 @@ pub(super) struct Lookup {
     pub(super) races: Vec<RaceTrial>,
     /// Why those cannot confirm a fix.
     pub(super) missing: Option<Doubt>,
-    /// If the test is missing: the tests that send the recorded kind of request.
+    /// The sender of each write that is the test's own or has the recorded kind.
+    pub(super) senders: Vec<String>,
+    /// Whether the recorded fault now hits another test, which has always had such a request.
+    pub(super) is_displaced: bool,
+    /// The other tests that the case is tried on.
     pub(super) successors: Vec<String>,
     /// Whether the test no longer sends the recorded kind, as after a route is renamed.
     is_replaced: bool,
@@ -76,10 +84,10 @@ impl Variations<'_> {
 
     /// Moves the faults at the requests of the sending test to its present place in the suite.
     pub(super) fn follow_test(self, faults: &mut [PlannedFault]) {
-        let Some(RequestSelector { after_test: old, .. }) = self.recorded.test.as_ref().and(self.selector()) else {
-            return;
-        };
-        let Some(new) = self.present_requests().writes.pop().and_then(|write| write.after_test) else { return };
+        let Some(RequestSelector { after_test: old, .. }) = self.selector() else { return };
+        let Lookup { writes, is_displaced, .. } = self.present_requests();
+        let last = writes.last().filter(|_| is_displaced || self.recorded.test.is_some());
+        let Some(new) = last.and_then(|write| write.after_test.as_ref()) else { return };
         for fault in
             faults.iter_mut().filter(|fault| RequestSelector::of(&fault.args).is_some_and(|it| it.after_test == old))
         {
@@ -99,30 +107,45 @@ impl Variations<'_> {
         let wanted = self.test().or((!has_names).then_some(Test::Whole));
         let test = wanted.as_ref().filter(|test| start.passing().contains(test));
         let is_indirect = self.suite_cause().is_some_and(|cause| cause.is_indirect);
-        let is_in_scope = |previous: &str| test.is_none_or(|test| can_affect(&start, previous, test, is_indirect));
-
+        let is_own = |previous: &str| test.is_some_and(|test| can_affect(&start, previous, test, is_indirect));
         let (mut found, kinds) = (Lookup::default(), self.request_kinds());
-        if let Some(race) = self.case.race() {
-            writers.retain(|writer| is_in_scope(&writer.after_test));
+        let has_kind = |kind: &String| kinds.is_empty() || kinds.contains(kind);
+
+        // A fix often adds or replaces a request, so all writes of the test count.
+        let (race, selector) = (self.case.race(), self.selector());
+        writers.retain(|writer| race.is_some() && (is_own(&writer.after_test) || has_kind(&writer.name.kind)));
+        sites.retain(|write| selector.is_some() && (is_own(previous_test(write)) || has_kind(&write.shape.kind)));
+        let sender = |previous: &str| match is_own(previous) {
+            true => Some(OWN_TEST.to_owned()),
+            false => names_after(&start, previous).next(),
+        };
+        let places = sites.iter().map(previous_test).chain(writers.iter().map(|writer| &*writer.after_test));
+        found.senders = places.filter_map(sender).collect();
+        let heirs = heirs(&self.recorded.senders, &found.senders);
+        let is_among = |tests: &[String], previous: &str| sender(previous).is_some_and(|name| tests.contains(&name));
+        let is_in_scope =
+            |previous: &str| is_own(previous) || is_among(&heirs, previous) || (test.is_none() && heirs.is_empty());
+        writers.retain(|writer| is_in_scope(&writer.after_test));
+        sites.retain(|write| is_in_scope(previous_test(write)));
+
+        if let Some(race) = race {
             found.races = trials_like(&race.pair, &writers);
             found.is_replaced = found.races.is_empty() && test.is_some();
             if found.is_replaced {
                 found.races = all_trials(&writers);
             }
-        } else if self.selector().is_some() {
-            let has_kind = |write: &RequestSite| kinds.is_empty() || kinds.contains(&write.shape.kind);
-            sites.retain(|write| is_in_scope(write.after_test.as_deref().unwrap_or_default()));
-            // A fix often adds or replaces a request, so all writes of the test count.
-            sites.retain(|write| test.is_some() || has_kind(write));
-            found.is_replaced = test.is_some() && !sites.iter().any(has_kind);
+        } else if let Some(RequestSelector { after_test, .. }) = selector {
+            found.is_displaced =
+                after_test.is_some_and(|old| !is_in_scope(&old) && is_among(&self.recorded.senders, &old));
+            found.is_replaced = test.is_some() && !sites.iter().any(|write| has_kind(&write.shape.kind));
             found.writes = sites;
         }
+        let places =
+            found.writes.iter().map(previous_test).chain(found.races.iter().map(|race| &*race.pair.after_test));
+        found.successors = places.filter(|place| !is_own(place)).flat_map(|place| names_after(&start, place)).collect();
+        found.successors.dedup();
         if wanted.is_some() && test.is_none() {
             found.missing = Some(Doubt::MissingTest);
-            let of_writes = found.writes.iter().filter_map(|write| write.after_test.as_ref());
-            let previous = of_writes.chain(found.races.iter().map(|race| &race.pair.after_test));
-            found.successors = previous.flat_map(|previous| names_after(&start, previous)).collect();
-            found.successors.dedup();
         } else if self.is_at_request() && found.writes.is_empty() && found.races.is_empty() {
             found.missing = Some(Doubt::MissingRequest);
         }
@@ -139,13 +162,31 @@ impl Variations<'_> {
         match (&old.occasion, &new.occasion) {
             // The cause names the first test that fails, which depends on their order.
             (Occasion::AfterHeal, Occasion::AfterHeal) => old.test != new.test,
-            (one, other) if one == other => self.present_requests().missing == Some(Doubt::MissingTest),
+            (one, other) if one == other => {
+                let Lookup { missing, successors, is_displaced, .. } = self.present_requests();
+                let is_successor = matches!(&new.test, Test::Named(name) if successors.contains(name));
+                is_successor || (missing == Some(Doubt::MissingTest) && !is_displaced)
+            }
             (Occasion::LostResponse(_), Occasion::LostResponse(_)) | (Occasion::Refusal(_), Occasion::Refusal(_)) => {
                 old.test == new.test && self.present_requests().is_replaced
             }
             _ => false,
         }
     }
+}
+
+fn previous_test(write: &RequestSite) -> &str {
+    write.after_test.as_deref().unwrap_or_default()
+}
+
+/// Returns the tests that send more than they did, if the case's own test sends less.
+fn heirs(recorded: &[String], present: &[String]) -> Vec<String> {
+    let change = |test: &str| {
+        let [then, now] = [recorded, present].map(|senders| senders.iter().filter(|name| *name == test).count());
+        now.cmp(&then)
+    };
+    let has_lost_writes = change(OWN_TEST).is_lt();
+    present.iter().filter(|test| has_lost_writes && change(test).is_gt()).cloned().collect()
 }
 
 fn names_after(start: &Start, previous: &str) -> impl Iterator<Item = String> + use<> {
@@ -160,5 +201,19 @@ fn can_affect(start: &Start, previous: &str, test: &Test, is_indirect: bool) -> 
         previous.is_empty() || baseline.rank(&Test::Named(previous.to_owned())) < baseline.rank(test)
     } else {
         baseline.tests_after(previous).iter().any(|own| own.has_name_of(test))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_test_that_has_lost_writes_has_heirs() {
+        let list = |text: &str| Vec::from_iter(text.split_whitespace().map(|name| name.replace("own", OWN_TEST)));
+        for (present, expected) in [("own own a b", ""), ("own a b", "b"), ("a b", "b"), ("own a a", "a a"), ("a", "")]
+        {
+            assert_eq!(heirs(&list("own own a"), &list(present)), list(expected), "{present}");
+        }
     }
 }

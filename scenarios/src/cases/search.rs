@@ -1,6 +1,6 @@
 //! Executes the [`Search`] of a case whose run has changed, and describes its result.
 
-use shaketable_reports::{Share, command, counted};
+use shaketable_reports::{Share, counted};
 use shaketable_verdicts::fix::{Case, Conclusion, Doubt, Observation, Search, Tally, Variation};
 use shaketable_verdicts::suite::Test;
 
@@ -9,10 +9,11 @@ use super::unshrunk;
 use super::variations::Variations;
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
-use crate::execution::runner::Runner;
-use crate::output::shell::{quoted, quoted_word};
+use crate::execution::runner::{Runner, unlimited};
+use crate::output::shell::quoted_word;
 use crate::runtime::requests::subject;
 use crate::scenario::Scenario;
+use crate::scenario::origin::reconnection;
 
 /// The most tests that are suggested in the place of a missing one.
 const SHOWN_TESTS: usize = 3;
@@ -36,6 +37,14 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     let Variations { case, recorded, .. } = variations;
     let (mut acted, mut varied) = (effective_faults(&attempt.run), None);
     let mut replay = variations.failure(case, &attempt);
+    // The test that has taken its place may have a bug of its own.
+    if attempt.failure().is_some() && variations.present_requests().is_displaced {
+        let mut moved = case.clone();
+        variations.follow_test(&mut moved.plan.faults);
+        attempt = Subject::own(&moved).execute(attempt.run.seed).into();
+        replay = variations.failure(&moved, &attempt);
+        varied = Some(moved);
+    }
     let is_final = |failure| matches!(failure, Some(Observation::Reproduced | Observation::Aborted));
     // Any other result of a shrunk case may be due to its cut recovery bound.
     let later = || replay.and_then(|_| unshrunk::with_later_deadline(case, recorded));
@@ -48,8 +57,12 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     let facts =
         Case { is_served: is_final(Some(replay)) || variations.is_served_without_faults(), ..variations.facts() };
     let mut search = Search::new(&facts, &recorded.failure_rates, replay);
+    let mut unclear_cause = None;
     let is_valid = variations.sample(&mut search, runner, &mut |scenario, next, observation| {
         acted = acted.max(effective_faults(&next.run));
+        if observation == Observation::Unclear && unclear_cause.is_none() {
+            unclear_cause.clone_from(&next.cause);
+        }
         if is_final(Some(observation)) || (observation == Observation::OtherFailure && attempt.failure().is_none()) {
             (attempt, varied) = (next, Some(scenario));
         }
@@ -59,12 +72,13 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     }
     let of = variations.recorded_faults();
     let mut notes: Vec<String> = search.tallies().map(describe).collect();
+    notes.extend(unclear_cause.map(|cause| format!("a variation fails with another cause: {cause}")));
     if let Some(Tally { variation: Variation::Patterns, runs, .. }) = search.tallies().last()
         && search.conclusion() == Conclusion::Reproduced
     {
         notes.push(format!(
             "the recorded faults no longer show the failure, but the pattern `{}` does",
-            recorded.patterns[*runs as usize - 1]
+            unlimited(variations.required_patterns(Runner::UNLIMITED))[*runs as usize - 1].0
         ));
     }
     Searched { conclusion: search.conclusion(), attempt, varied, faults: Share { met: acted.min(of), of }, notes }
@@ -77,10 +91,14 @@ fn describe(Tally { variation, runs, passes, needed, rate, .. }: &Tally) -> Stri
     line
 }
 
+pub(super) fn advice_for_new_command(case: &Scenario) -> String {
+    format!("if the suite has another command now: {}", reconnection(&case.path, true))
+}
+
 /// Returns why a search confirms no fix, and the remedies.
 pub(super) fn explain(doubt: Doubt, variations: Variations<'_>) -> (String, Vec<String>) {
     let case = variations.case;
-    let refresh = |options: &str| command(&format!("regress refresh {options}{}", quoted(&case.path)));
+    let refresh = |options: &str| case.refresh_command(options);
     let accept = format!("to accept the fix without evidence: {}", refresh("--accept diverged "));
     let test = variations.test().unwrap_or(Test::Whole);
     let (reason, remedy) = match doubt {
@@ -90,7 +108,7 @@ pub(super) fn explain(doubt: Doubt, variations: Variations<'_>) -> (String, Vec<
             names.extend((!(1..=SHOWN_TESTS).contains(&successors.len())).then(|| "NAME".into()));
             let rename = |name| format!("if it was renamed: {}", refresh(&format!("--test={name} ")));
             let renames = names.iter().filter(|_| test != Test::Whole).map(rename);
-            let moved = format!("if the suite has another command now: {}", refresh("--scenario FILE "));
+            let moved = advice_for_new_command(case);
             let reason = format!("{} is gone, or does not pass without faults", subject(&test));
             return (reason, renames.chain(successors.is_empty().then_some(moved)).chain([accept]).collect());
         }
@@ -105,6 +123,10 @@ pub(super) fn explain(doubt: Doubt, variations: Variations<'_>) -> (String, Vec<
         Doubt::Unclear if case.race().is_some() => (
             "no variation fails, but one needs a review, has no verdict, or uses a table that changes while idle",
             Some("a new hunt says which; if the data is harmless, name it in `ignore-races`".to_owned()),
+        ),
+        Doubt::Unclear if !case.is_request_trial() => (
+            "no variation has the recorded failure, but one has a similar failure",
+            Some("a new hunt shows whether that is another bug".to_owned()),
         ),
         Doubt::Unclear => (
             "the test still fails after a lost response, and also after a refusal, but not with a connection error",

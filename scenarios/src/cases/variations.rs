@@ -94,7 +94,7 @@ impl<'a> Variations<'a> {
             effort: self.effort(),
             is_accepted: matches!(self.case.expect.verdict, Expected::Pass),
             is_served: true,
-            patterns: self.recorded.patterns.len() as u64,
+            patterns: unlimited(self.required_patterns(Runner::UNLIMITED)).len() as u64,
             missing: present.missing,
             waived: self.recorded.waived.clone(),
         }
@@ -162,16 +162,16 @@ impl<'a> Variations<'a> {
     ) -> bool {
         let mut audit = Audit::new([self.case].into_iter()).without_first_check();
         while let Some(Batch { variation, rounds }) = sampler.next().filter(|_| !runner.is_over()) {
-            let Ok(patterns) = (variation == Variation::Patterns).then(|| self.patterns(runner)).transpose() else {
+            let Ok(patterns) = (variation == Variation::Patterns).then(|| self.required_patterns(runner)).transpose()
+            else {
                 break;
             };
             let work = |item: WorkItem| {
                 let round = rounds.start + item.place;
                 let (scenario, seed) = match variation {
                     Variation::Patterns => {
-                        let name = &self.recorded.patterns[round as usize];
-                        // A fix may have removed its crash site.
-                        let present = patterns.iter().flatten().find(|(present, _)| present == name);
+                        // A faulty snapshot can change the list. The audit then discards this run.
+                        let present = patterns.iter().flatten().nth(round as usize);
                         (present.map_or_else(|| self.as_hunted(), |(_, run)| run.clone()), self.seed(0))
                     }
                     Variation::Sites | Variation::Alone if self.case.is_request_trial() => {

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
-use shaketable_reports::{Ci, ci_junit};
-use shaketable_reports::{Exit, Kept, Style, kept_json, kept_text, regressions, regressions_json};
+use shaketable_reports::{Ci, Exit, Faithful, Kept, Style, kept_json, kept_text};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_verdicts::fix::MAX_RUNS;
@@ -27,6 +26,7 @@ use crate::input::project::REGRESSIONS;
 use crate::output::junit::Junit;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
+use crate::scenario::checks::checklist;
 use crate::scenario::files::{LoadError, find, read};
 use crate::scenario::origin::{CaseSettings, load_with_origin, note_stored_copies};
 use crate::scenario::tables::{Embedded, Tables};
@@ -103,7 +103,7 @@ pub(crate) enum Regress {
         #[command(flatten)]
         paths: Selected,
 
-        /// Also update cases whose behaviour changed in this way; they then expect a pass
+        /// Also update cases whose behaviour changed in this way
         #[arg(long, value_enum, value_name = "WHAT")]
         accept: Option<Accepted>,
 
@@ -145,7 +145,7 @@ impl Regress {
 pub(crate) struct Images {
     /// First build the services' images, and pull the missing ones, with Docker or Podman
     #[arg(long)]
-    build: bool,
+    pub(super) build: bool,
 }
 
 #[derive(Args, Debug)]
@@ -185,6 +185,8 @@ pub(crate) enum Accepted {
     Fixed,
     /// Like `fixed`, but also accept diverged runs and inconclusive searches; check the cause first
     Diverged,
+    /// The bug remains, but its message has changed; the case still expects the violation
+    Cause,
 }
 
 /// Runs a subcommand on the regression cases.
@@ -248,11 +250,12 @@ fn list(cases: &[Scenario], format: Format, look: &Look) -> io::Result<Exit> {
 }
 
 fn replay(cases: &[Scenario], threads: NonZeroUsize, junit: &Junit, format: Format, look: &Look) -> io::Result<Exit> {
+    let checklist = checklist(cases);
     let cases: Vec<&Scenario> = cases.iter().collect();
     let done = replay_all(&cases, threads, interrupt::handle(), |_| {});
     print(&match format {
-        Format::Human => regressions(&done, stdout_style(look.color)),
-        Format::Json => format!("{:#}\n", regressions_json(&done)),
+        Format::Human => checklist.regressions(&done, stdout_style(look.color)),
+        Format::Json => format!("{:#}\n", checklist.regressions_json(&done)),
     })?;
     let as_ci = || Ci {
         version: done.version.clone(),
@@ -261,7 +264,7 @@ fn replay(cases: &[Scenario], threads: NonZeroUsize, junit: &Junit, format: Form
         fresh: None,
         cut_short: None,
     };
-    Ok(junit.write(done.exit(), &|| ci_junit(&as_ci())))
+    Ok(junit.write(done.exit(), &|| checklist.ci_junit(&as_ci())))
 }
 
 fn read_case(path: &Path, which: &Which, tables: &Tables, color: bool) -> Result<Scenario, String> {
@@ -309,6 +312,7 @@ fn refresh(
         None => Accept::Nothing,
         Some(Accepted::Fixed) => Accept::Fixed,
         Some(Accepted::Diverged) => Accept::Diverged,
+        Some(Accepted::Cause) => Accept::Cause,
     };
     let (mut exit, mut results) = (Exit::Pass, Vec::new());
     for case in cases {
@@ -332,7 +336,13 @@ fn refresh(
             text += &format!("  result: {}\n", judged.sentence());
         }
         if matches!(renewed, Renewed::Refused) {
-            text.extend(judged.advice().map(|advice| format!("  {advice}\n")));
+            let remedies = match judged.replayed.recorded.as_ref().map(|past| &past.faithful) {
+                Some(Faithful::ByMeaning(matches)) if judged.advice().is_none() => {
+                    [&matches.amiss[..], &matches.parted].concat()
+                }
+                _ => Vec::from_iter(judged.advice()),
+            };
+            text.extend(remedies.iter().map(|advice| format!("  {advice}\n")));
             exit = exit.or(judged.exit());
         }
         results.push(json!({ "name": path, "update": update, "result": judged.sentence() }));

@@ -22,7 +22,9 @@ pub(crate) fn is_origin(path: &Path) -> bool {
 /// `location` is the path from there to the directory that the case was added to.
 pub(crate) fn root_of<'a>(own: &'a Path, origin: &Path, location: Option<&str>, is_output: bool) -> Option<&'a Path> {
     let root_above = |location: &str| {
-        own.ancestors().nth(Path::new(location).components().count()).filter(|_| own.ends_with(location))
+        // Cases may have been sorted into subdirectories.
+        let added_to = own.ancestors().find(|directory| directory.ends_with(location))?;
+        added_to.ancestors().nth(Path::new(location).components().count())
     };
     let located = location.and_then(root_above);
     // The origin is the better guide for a case that has been moved. But a file in an output
@@ -32,6 +34,7 @@ pub(crate) fn root_of<'a>(own: &'a Path, origin: &Path, location: Option<&str>, 
         .or(located)
         // Older cases have no location.
         .or_else(|| root_above(REGRESSIONS))
+        .or_else(|| own.ancestors().find(|root| is_output && location.is_some() && root.join(".git").exists()))
 }
 
 /// Returns whether a file is documentation or a saved case, or a directory with nothing else. Such

@@ -39,8 +39,12 @@ pub(crate) struct CaseRecord {
     pub(crate) standing: Standing,
     /// The test that has sent the request of a crash or a race.
     pub(crate) test: Option<String>,
+    /// The test of each similar write, when the case was measured.
+    pub(crate) senders: Vec<String>,
     /// The names of the patterns that had the failure too.
     pub(crate) patterns: Vec<String>,
+    /// The time before the heal that the origin had for those patterns.
+    pub(crate) pattern_window: Option<Span>,
     /// The doubts despite which the user has accepted the fix.
     pub(crate) waived: Vec<Doubt>,
     /// The digest of the run from which this one was shrunk, if it was.
@@ -124,7 +128,12 @@ impl CaseRecord {
         }
         let waived = Vec::from_iter(self.waived.iter().filter_map(|doubt| doubt.name()).map(str::to_owned));
         let settings = self.origin.fingerprint.lines();
-        for (key, lines) in [("patterns", &self.patterns), ("waived", &waived), ("scenario-settings", &settings)] {
+        for (key, lines) in [
+            ("senders", &self.senders),
+            ("patterns", &self.patterns),
+            ("waived", &waived),
+            ("scenario-settings", &settings),
+        ] {
             if !lines.is_empty() {
                 list(text, key, lines);
             }

@@ -112,5 +112,7 @@ impl Scenario {
 
 /// Returns the properties of all these scenarios.
 pub(crate) fn checklist(scenarios: &[Scenario]) -> Checklist {
-    scenarios.iter().map(|scenario| (scenario.path.display().to_string(), scenario.checks())).collect()
+    let name = |scenario: &Scenario| scenario.path.display().to_string();
+    let checklist: Checklist = scenarios.iter().map(|scenario| (name(scenario), scenario.checks())).collect();
+    checklist.with_stored_settings(scenarios.iter().filter_map(|case| Some((name(case), case.why_stored()?))))
 }

@@ -346,7 +346,9 @@ static RECORDED: &[Param] = &[
     optional("scenario-settings", Shape::Names, "hashes of the original scenario's values, to merge its changes"),
     optional("scenario-text", Shape::Text, "the original scenario, if a command such as `test` has generated it"),
     optional("test", Shape::Text, "the test that sent the request of a crash or a race"),
+    optional("senders", Shape::Names, "the test of each similar write, to follow a request into another test"),
     optional("patterns", Shape::Names, "the fault patterns that had this failure too; a fix must pass them"),
+    optional("pattern-window", Shape::Span, "the time before the heal with which the patterns were measured"),
     optional("waived", Shape::Names, "the doubts despite which `--accept diverged` has accepted the fix"),
     optional("files", Shape::Names, "the host files that programs read, each as \"SHA256  PATH\""),
     Param {

@@ -7,7 +7,8 @@ use serde_json::Value;
 use super::compiler::compile;
 use super::project::{Project, assert_has, case_of};
 use super::rebuilds::edit;
-use super::suite_verdicts::{project, write_tests};
+use super::suite_verdicts::{project, without, write_tests};
+use super::suites::hunt;
 use crate::common::{file, folder};
 
 const CASE: &str = "scenarios/regressions/case.toml";
@@ -183,10 +184,55 @@ fn an_older_case_or_a_moved_suite_gets_another_scenario() {
     let clone = repository.check_out();
     assert_has(&clone.expect(&["regress", "run"], 0), &["stored settings of 1 case (saved by an earlier release)"]);
     fs::rename(clone.0.join("tests.sh"), clone.0.join("all.sh")).expect("a file");
+    assert_has(&clone.expect(&["regress", "run"], 3), &["--print-scenario"]);
+    assert_has(&clone.expect(&["regress", "refresh", "--scenario=compose.yaml"], 2), &["needs a test suite"]);
     file(&clone.0, "suite.toml", &clone.command(&["test", "--print-scenario", "--", "sh", "all.sh"]).stdout);
+    let refused = clone.expect(&["regress", "refresh", "--scenario=suite.toml"], 1);
+    assert_has(&refused, &["refresh --accept fixed --scenario=suite.toml"]);
     clone.expect(&["regress", "refresh", "--scenario=suite.toml", "--accept=fixed"], 0);
     edit(&clone, "compose.yaml", "'yes'", "'no'");
     assert_has(&clone.expect(&["regress", "run"], 1), &["fails again"]);
+}
+
+#[test]
+fn a_moved_case_of_a_suite_finds_its_project() {
+    let clone = Repository::new("moved", &[], Some(1), 0).check_out();
+    for directory in ["scenarios/regressions/api", "qa/cases"] {
+        fs::create_dir_all(clone.0.join(directory)).expect("a directory");
+        fs::copy(clone.0.join(CASE), clone.0.join(directory).join("case.toml")).expect("a file");
+        clone.expect(&["regress", "run", directory], 0);
+    }
+}
+
+#[test]
+fn the_gate_says_why_a_case_waives_no_failure() {
+    for (code, advice) in [("counts", "regress refresh scenarios/"), ("aborts", "an exit without a message")] {
+        let mut repository = Repository::new(&format!("gate-{code}"), &[code], Some(1), 0);
+        repository.tests[1].0 = "tallies".to_owned();
+        let gate = ["test", "--from=0", "--runs=9", "--fail-fast", "--known", CASE, "--", "sh", "tests.sh"];
+        assert_has(&repository.check_out().expect(&gate, 1), &[advice]);
+    }
+}
+
+#[test]
+fn a_case_follows_a_split_test_and_ignores_the_bug_of_another() {
+    const OTHER: &str = "t other 'post /set/c?0 && post /add/c && is c 1'";
+    const FAULTY: &str = "t charges 'post /set/b?0 && post /add/b && is b 1'";
+    let project = project("split", &[FAULTY, OTHER]);
+    let hunted = hunt(&project, &without("patterns"), "--from=0 --runs=20 --fail-fast", 1);
+    project.expect(&["regress", "add", case_of(&hunted["found"][0]), "--name=case"], 0);
+    edit(&project, CASE, "search-seeds = 20", "search-seeds = 2");
+    let judge = |tests: &[&str], code, parts: &[&str]| {
+        write_tests(&project, tests);
+        assert_has(&project.expect(&["regress", "run"], code), parts);
+    };
+    judge(&["t charges 'post /set/b?0'", OTHER, &FAULTY.replace("charges", "adds")], 0, &["still fails"]);
+    let fixed = FAULTY.replace("&& is", "&& post /set/b?1 && is");
+    judge(&[&fixed.replace("charges", "bills"), OTHER], 3, &["--test=bills"]);
+    write_tests(&project, &[OTHER, &fixed]);
+    project.expect(&["regress", "refresh", "--accept=fixed"], 0);
+    judge(&[OTHER, &fixed], 0, &["holds"]);
+    judge(&[FAULTY, OTHER], 1, &["fails again"]);
 }
 
 /// It does not start if its lease is older than `$LIMIT` seconds, or if a kill has left it empty.
@@ -198,20 +244,48 @@ echo ready
 for turn in 1 2; do sleep 0.3; now=$(date +%s); echo $now >$DRAFT; [ $DRAFT = lease ] || mv $DRAFT lease; done
 exec sleep 99999";
 
-#[test]
-#[ignore = "nightly"]
-fn a_partial_fix_fails_another_pattern() {
-    let project = Project(folder("programs-lease"));
+fn lease(name: &str) -> Project {
+    let project = Project(folder(&format!("programs-lease-{name}")));
     file(&project.0, "lease.sh", LEASE);
     let scenario = "protocol = 'program'\nduration = '12s'\n[program.groups.app]\nrole = 'service'\ncommand = 'sh lease.sh'\n\
                     log.ready = 'ready'\nenv = { LIMIT = '1', DRAFT = 'lease' }\n[[fault]]\nkill = { node = 'app', at = '2s', for = '2s' }";
     file(&project.0, "s.toml", scenario);
     project.expect(&["regress", "add", "s.toml", "--seed=0", "--name=case"], 0);
     edit(&project, CASE, "search-seeds = 20", "search-seeds = 2");
+    project
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_new_name_or_message_hides_no_pattern() {
+    let project = lease("renamed");
+    edit(&project, "s.toml", "groups.app", "groups.web");
+    edit(&project, "s.toml", "'app'", "'web'");
+    edit(&project, "s.toml", "'1'", "'14'");
+    assert_has(&project.expect(&["regress", "run"], 2), &["edit it in the case"]);
+    edit(&project, CASE, "node = \"app\"", "node = \"web\"");
+    assert_has(&project.json("regress run", 0).to_string(), &["the pattern `web: "]);
+    edit(&project, "lease.sh", "no lease", "expired");
+    assert_has(&project.expect(&["regress", "run"], 3), &["another cause: error: expired"]);
+    edit(&project, "s.toml", "'14'", "'1'");
+    assert_has(&project.expect(&["regress", "refresh"], 1), &["refresh --accept cause"]);
+    project.expect(&["regress", "refresh", "--accept=cause", "--runs=0"], 0);
+    assert_has(&project.expect(&["regress", "run"], 0), &["still fails"]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_partial_fix_fails_another_pattern() {
+    let project = lease("partial");
     for (old, new, pattern) in [("'1'", "'14'", "the pattern `app: "), ("'14'", "'99999'", "the pattern `kill at")] {
         edit(&project, "s.toml", old, new);
         assert_has(&project.json("regress run", 0).to_string(), &["still-fails", pattern]);
     }
+    // The scenario now ends before its first write, and the file has another name.
+    edit(&project, "s.toml", "'12s'", "'100ms'");
+    edit(&project, "s.toml", "at = '2s', for = '2s'", "at = '10ms', for = '10ms'");
+    file(&project.0, "lease.sh", &LEASE.replace("cd /data", "mkdir -p /data/v2; cd /data/v2"));
+    assert_has(&project.json("regress run", 0).to_string(), &["the pattern `kill at"]);
     edit(&project, "s.toml", "'lease'", "'draft'");
     assert_eq!(project.json("regress run", 1)["cases"][0]["result"], "fixed");
 }

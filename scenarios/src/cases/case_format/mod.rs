@@ -182,6 +182,9 @@ pub(crate) fn expect_and_recorded(case: &Scenario, expects: Expects, recorded: &
     if let Some(larger) = shrunk_from {
         args.set("shrunk-from", Value::Text(format!("{larger:016x}")));
     }
+    if let Some(window) = recorded.pattern_window {
+        args.set("pattern-window", Value::Span(window));
+    }
     if let Some(bound) = recorded.original.recovery_bound {
         args.set("recovery-bound", Value::Span(bound));
     }

@@ -8,12 +8,13 @@ use shaketable_sim::time::Instant;
 use shaketable_verdicts::fix::{Conclusion, can_confirm_fix};
 use shaketable_verdicts::suite::Test;
 
-use super::{quoted, recorded};
+use super::recorded;
 use crate::cases::case_format::{expect_and_recorded, render_kept};
 use crate::cases::matching::struck;
 use crate::cases::measure::measure;
 use crate::cases::replay::{Comparison, compare};
 use crate::cases::variations::Variations;
+use crate::execution::failure::has_signature;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_atomic;
@@ -36,6 +37,8 @@ pub(crate) enum Accept {
     /// The same, and also a pass of a replay that diverged, where only a person can tell whether
     /// the bug is gone.
     Diverged,
+    /// The violation has another cause, such as a reworded message: the case still expects it.
+    Cause,
 }
 
 /// The result of refreshing a case.
@@ -68,11 +71,15 @@ pub(crate) fn refresh(
     let subject = Subject { scenario: case, side: Side::Own };
     let Comparison { replayed, run, cause, found, searched, .. } =
         compare(Runner::on_all_cores(), subject, Seed(old.seed), Outputs::PROVENANCE);
-    let judged = Case { replayed, path: quoted(&case.path) };
+    let judged = Case { replayed, path: case.refresh_arguments("") };
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };
     let was = judged.replayed.recorded.as_ref().map(|past| past.expects);
     let is_new_failure = found.is_some() && expects == Expects::Violation;
-    let faults = if is_new_failure { run.applied.clone() } else { as_planned(&case.plan.faults, &run) };
+    let faults = if is_new_failure {
+        run.applied.clone()
+    } else {
+        as_planned(&found.as_ref().unwrap_or(case).plan.faults, &run)
+    };
     let provenance = unlimited(Runner::UNLIMITED.provenance(Subject::own(found.as_ref().unwrap_or(case)), run.seed));
     let provenance = provenance.map(|new| match &old.provenance {
         // The faults of a run that passes have missed their milestones.
@@ -89,8 +96,10 @@ pub(crate) fn refresh(
         origin: old.origin.clone(),
         standing: old.standing.clone(),
         test: old.test.clone(),
+        senders: old.senders.clone(),
         failure_rates: old.failure_rates.clone(),
         patterns: old.patterns.clone(),
+        pattern_window: old.pattern_window,
         waived: old.waived.clone(),
         shrunk_from: old.shrunk_from,
         original: old.original,
@@ -145,6 +154,7 @@ pub(crate) fn rename_test(case: &mut Scenario, name: &str) -> Result<(), String>
         (None, Some(cause)) => *cause = cause.replacen(&subject(&old), &subject(&Test::Named(name.to_owned())), 1),
         (test, _) => *test = Some(name.to_owned()),
     }
+    record.standing.unsaved_options.push(("--test", name.to_owned()));
     // Only a search shows whether there is such a test.
     record.standing.changed.push("the name of the test".to_owned());
     Ok(())
@@ -159,6 +169,10 @@ fn expects(case: &Case, run: &Run<AnyService>, accept: Accept) -> Option<Expects
         (Judgement::Diverged, Verdict::Violation(_), _) => Some(Expects::Violation),
         (Judgement::Fixed, _, Accept::Fixed | Accept::Diverged) => Some(Expects::Pass),
         (Judgement::Diverged | Judgement::Undecided, Verdict::Pass, Accept::Diverged) => Some(Expects::Pass),
+        (Judgement::FailsDifferently, _, Accept::Cause) => {
+            let past = case.replayed.recorded.as_ref()?;
+            (past.expects == Expects::Violation && has_signature(run, &past.signature)).then_some(Expects::Violation)
+        }
         _ => None,
     }
 }

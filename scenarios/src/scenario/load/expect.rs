@@ -130,6 +130,7 @@ impl Parser<'_> {
             None => None,
         };
         let hashes = self.lines(raw.get("scenario-settings"), "line of hashes", HASHES, Fingerprint::read_line);
+        let senders = self.lines(raw.get("senders"), "test", "", |line| Some(line.to_owned()));
         let patterns = self.lines(raw.get("patterns"), "pattern", "", |line| Some(line.to_owned()));
         let waived = self.lines(raw.get("waived"), "doubt", "`regress refresh` writes this key", Doubt::read);
         let failure_rates =
@@ -166,7 +167,9 @@ impl Parser<'_> {
             origin: OriginRecord { fingerprint: Fingerprint(hashes.concat()), text },
             standing: Standing::default(),
             test,
+            senders,
             patterns,
+            pattern_window: span(&args, "pattern-window"),
             waived,
             checkpoints,
         })

@@ -20,7 +20,7 @@ use settings::Settings;
 
 #[cfg(feature = "programs")]
 pub(crate) use present::origin_of;
-pub(crate) use present::{CaseSettings, Standing, load_case, load_with_origin, note_stored_copies};
+pub(crate) use present::{CaseSettings, Standing, load_case, load_with_origin, note_stored_copies, reconnection};
 pub(crate) use settings::Fingerprint;
 
 /// A scenario as it was loaded, before a search has changed it.

@@ -12,8 +12,9 @@ use super::{Fingerprint, location_of};
 use crate::input::overrides::key_parts;
 use crate::input::project::{self, REGRESSIONS};
 use crate::input::selection::{ComposeOptions, Selection};
-use crate::output::shell::quoted;
+use crate::output::shell::{quoted, quoted_word};
 use crate::output::terminal::tell_once;
+use crate::programs::keys::PROGRAM;
 use crate::scenario::Scenario;
 use crate::scenario::files::{is_example, read_or_embedded};
 use crate::scenario::load::{is_saved_case, load, raw};
@@ -38,6 +39,17 @@ pub(crate) enum StoredCopy {
     OriginGone,
 }
 
+impl StoredCopy {
+    /// Returns the reason for a report, unless the user has asked for the copy.
+    fn reason(self) -> Option<&'static str> {
+        match self {
+            StoredCopy::Wanted => None,
+            StoredCopy::OlderCase => Some("saved by an earlier release"),
+            StoredCopy::OriginGone => Some("the original scenario is gone"),
+        }
+    }
+}
+
 /// How a loaded case relates to the present project.
 #[derive(Clone, Default)]
 pub(crate) struct Standing {
@@ -48,6 +60,8 @@ pub(crate) struct Standing {
     pub(crate) changed: Vec<String>,
     /// Describes an image that is known to be older than its sources.
     pub(crate) stale_image: Option<String>,
+    /// The options of `regress refresh` that have changed the case, but not yet its file.
+    pub(crate) unsaved_options: Vec<(&'static str, String)>,
 }
 
 /// The name and the text of a scenario.
@@ -111,7 +125,16 @@ pub(crate) fn load_with_origin(path: &Path, origin: &Path, tables: &Tables, colo
         "scenario-text",
         Some(&*origin_text).filter(|_| super::is_generated(&Selection::of(origin).file)),
     );
-    case.follow(stored, &(case.with_own_overrides(origin), origin_text), color)
+    let mut case = case.follow(stored, &(case.with_own_overrides(origin), origin_text), color)?;
+    let recorded = case.recorded.as_mut().expect("the file has a record");
+    recorded.standing.unsaved_options.push(("--scenario", origin.display().to_string()));
+    Ok(case)
+}
+
+/// Returns the commands that give a case another origin.
+pub(crate) fn reconnection(case: &Path, has_suite: bool) -> String {
+    let refresh = command(&format!("regress refresh --scenario FILE {}", quoted(case)));
+    if has_suite { format!("{} && {refresh}", command("test --print-scenario -- COMMAND >FILE")) } else { refresh }
 }
 
 /// Returns the origin from which a case takes its settings, if it does.
@@ -203,8 +226,9 @@ impl<'a> CaseFile<'a> {
 
     fn follow(&self, stored: Settings, source: &Origin, color: bool) -> Result<Scenario, String> {
         let (name, origin_name) = (self.path.display(), source.0.display());
+        let has_suite = self.root.get(PROGRAM).and_then(|program| program.get("test")?.get("suite")).is_some();
         let with_help = |error: String| {
-            let other = command(&format!("regress refresh --scenario FILE {}", quoted(self.path)));
+            let other = reconnection(self.path, has_suite);
             format!("{error}note: {name} takes its settings from {origin_name}; to name another scenario: {other}\n")
         };
         // An override of a fault or of the duration may no longer fit the origin's own faults.
@@ -214,6 +238,9 @@ impl<'a> CaseFile<'a> {
                 .ok_or(error)
         });
         let (origin, has_changed) = origin.map_err(with_help)?;
+        if has_suite && has_changed && !origin.has_suite() {
+            return Err(with_help(format!("error: the case needs a test suite, and {origin_name} has none\n")));
+        }
         let protocol = self.root.get("protocol").and_then(as_text).and_then(|name| name.split('/').next());
         let present = origin.settings().filter(|_| !has_changed || protocol == Some(origin.protocol.name));
         let present = present
@@ -231,7 +258,10 @@ impl<'a> CaseFile<'a> {
             changed = settings.differences(&stored);
         }
         let loaded = load(self.path, &text, self.tables).map_err(|wrong| wrong.render(color));
-        let mut case = if has_changed { loaded.map_err(with_help)? } else { loaded? };
+        let misfit = |error: String| {
+            with_help(error + "help: if a fault or a check has an outdated name, edit it in the case\n")
+        };
+        let mut case = if has_changed { loaded.map_err(misfit)? } else { loaded? };
         let recorded = case.recorded.as_mut().expect("the file has a record");
         if has_changed {
             recorded.origin.fingerprint = present.fingerprint();
@@ -250,12 +280,8 @@ impl<'a> CaseFile<'a> {
 
 /// Names the cases that should test the present project, but have only their stored settings.
 pub(crate) fn note_stored_copies(cases: &[Scenario]) {
-    for (reason, why) in [
-        (StoredCopy::OlderCase, "saved by an earlier release"),
-        (StoredCopy::OriginGone, "the original scenario is gone"),
-    ] {
-        let has_reason =
-            |case: &&Scenario| case.recorded.as_ref().is_some_and(|record| record.standing.stored_copy == Some(reason));
+    for why in [StoredCopy::OlderCase, StoredCopy::OriginGone].into_iter().filter_map(StoredCopy::reason) {
+        let has_reason = |case: &&Scenario| case.why_stored() == Some(why);
         let paths = Vec::from_iter(cases.iter().filter(has_reason).map(|case| quoted(&case.path)));
         if !paths.is_empty() {
             tell_once(format!(
@@ -269,6 +295,24 @@ pub(crate) fn note_stored_copies(cases: &[Scenario]) {
 }
 
 impl Scenario {
+    /// Returns why a case that should test the present project has only its stored settings.
+    pub(crate) fn why_stored(&self) -> Option<&'static str> {
+        self.recorded.as_ref()?.standing.stored_copy?.reason()
+    }
+
+    /// Returns the arguments of `regress refresh` for this case. They repeat those of a refused
+    /// refresh, unless `options` replace them.
+    pub(crate) fn refresh_arguments(&self, options: &str) -> String {
+        let unsaved = self.recorded.iter().flat_map(|recorded| &recorded.standing.unsaved_options);
+        let kept = unsaved.filter(|(name, _)| !options.starts_with(name));
+        let kept = String::from_iter(kept.map(|(name, value)| format!("{name}={} ", quoted_word(value))));
+        format!("{options}{kept}{}", quoted(&self.path))
+    }
+
+    pub(crate) fn refresh_command(&self, options: &str) -> String {
+        command(&format!("regress refresh {}", self.refresh_arguments(options)))
+    }
+
     /// Warns if a case is replayed with stored settings that its origin no longer has.
     pub(crate) fn warn_of_changed_origin(&self, tables: &Tables) {
         let tables = &Tables { case_settings: CaseSettings::Present, needs_discovery: false, ..*tables };

@@ -2,11 +2,14 @@
 //!
 //! They are not part of the saved state, so a hunt can resume with other waivers.
 
+use shaketable_reports::command;
 use shaketable_reports::triage::{KnownFailure, Source};
 use shaketable_sim::protocol::internal::{Remark, RemarkClass, split_property};
 
 use super::finds::has_max_causes;
 use super::state::{Find, State};
+use crate::output::shell::quoted;
+use crate::programs::keys::NO_UNPLANNED_EXIT;
 
 impl State {
     /// Confirms the failure of each test, and keeps every cause. One failure normally stands for
@@ -23,6 +26,18 @@ struct Waiver {
     cause: String,
     /// The case or the report that lists the failure.
     path: String,
+    is_case: bool,
+}
+
+impl Waiver {
+    fn lists(&self, find: &Find) -> bool {
+        self.signature == find.signature && self.cause == find.cause
+    }
+
+    /// A hunt counts all exits without a message as one failure, whatever their service or request.
+    fn is_anonymous(&self) -> bool {
+        self.cause.is_empty() && self.signature.strip_prefix("invariant/") == Some(NO_UNPLANNED_EXIT)
+    }
 }
 
 #[derive(Clone, Default)]
@@ -36,10 +51,11 @@ impl Waivers {
             Source::FixedCase => false,
             Source::Report => !baseline.iter().any(|other| other.source == Source::FixedCase && other.key == known.key),
         };
-        let waiver = |KnownFailure { key, path, .. }: &KnownFailure| Waiver {
+        let waiver = |KnownFailure { key, path, source }: &KnownFailure| Waiver {
             signature: key.signature.clone(),
             cause: key.cause.clone(),
             path: path.clone(),
+            is_case: *source == Source::OpenCase,
         };
         Waivers(baseline.iter().filter(is_waived).map(waiver).collect())
     }
@@ -49,11 +65,37 @@ impl Waivers {
     pub(crate) fn file_for(&self, find: &Find, state: &State) -> Option<&str> {
         // A system that fails without faults may get no other run, and so must not pass.
         let works = state.lanes.iter().all(|lane| Remark::all(RemarkClass::Setup, &lane.coverage).is_empty());
-        let waiver = self.0.iter().find(|waiver| waiver.signature == find.signature && waiver.cause == find.cause)?;
+        let waiver = self.0.iter().find(|waiver| waiver.lists(find) && !waiver.is_anonymous())?;
         // An earlier start without waivers may have merged the failures beyond its limit.
         let needs_cause = !matches!(split_property(&find.signature), Some(("assertion" | "log", _)));
         let may_be_merged = needs_cause && find.cause.is_empty() && has_max_causes(state);
         (works && !may_be_merged && !find.expected).then_some(&waiver.path)
+    }
+
+    /// Returns a note for each file that may be meant to waive a failure, but does not.
+    pub(crate) fn near_misses(&self, state: &State) -> String {
+        let new =
+            Vec::from_iter(state.finds.iter().filter(|find| !find.expected && self.file_for(find, state).is_none()));
+        let note = |waiver: &Waiver| {
+            let path = quoted(waiver.path.as_ref());
+            match state.finds.iter().any(|find| waiver.lists(find)) {
+                true if waiver.is_anonymous() => Some(format!(
+                    "note: {path} lists an exit without a message, which cannot be distinguished from a new one\n  \
+                     help: let the program log an error before it exits, or omit its faults with `--exempt SERVICE`\n"
+                )),
+                false if waiver.is_case => Some(format!(
+                    "note: the failure of {path} was not found\n  \
+                     help: if its test, request or message was renamed: {}\n",
+                    command(&format!("regress refresh {path}"))
+                )),
+                _ => None,
+            }
+        };
+        self.0
+            .iter()
+            .filter(|waiver| new.iter().any(|find| find.signature == waiver.signature))
+            .filter_map(note)
+            .collect()
     }
 
     /// Returns whether a failure is neither expected nor waived.
@@ -81,7 +123,12 @@ mod tests {
         assert_eq!(counted_cause(&state, Some("new")), "new");
 
         for (signature, expected) in [("command/suite", None), ("log/panic", Some("a.md"))] {
-            let waiver = Waiver { signature: signature.to_owned(), cause: String::new(), path: "a.md".to_owned() };
+            let waiver = Waiver {
+                signature: signature.to_owned(),
+                cause: String::new(),
+                path: "a.md".to_owned(),
+                is_case: false,
+            };
             assert_eq!(Waivers(vec![waiver]).file_for(&find(signature, String::new()), &state), expected);
         }
     }
