@@ -149,6 +149,7 @@ pub(super) fn run(
     };
     let findings: Vec<_> =
         state.finds.iter().map(|find| details(find, folder, strategy, limits.waivers.file_for(find, &state))).collect();
+    tell(&limits.waivers.near_misses(&state));
     for (finding, details) in done.prey.iter_mut().zip(&findings) {
         finding.expected |= details.known.is_some();
     }
