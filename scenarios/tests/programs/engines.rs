@@ -236,3 +236,28 @@ fn a_case_never_holds_on_an_image_that_is_older_than_its_sources() {
     host.expect("ci --build", &[], 0);
     assert_eq!(host.shell("grep -c '^build ' calls"), "1\n");
 }
+
+#[test]
+fn build_provides_the_image_of_an_override() {
+    let host = Host::new("override", PLAIN);
+    file(&host.0, "other.yaml", "services: {app: {build: base, image: 'other:2'}}");
+    file(&host.0, "s.toml", "protocol = 'program'\nprogram.compose = 'compose.yaml'");
+    host.rebuild(1);
+    host.expect("regress add s.toml --seed=0 --runs=0 --build --set=program.compose=other.yaml", &[], 0);
+    host.expect("regress run --build", &[], 0);
+    host.expect("run s.toml --seed=0 --build --set=program.compose=other.yaml", &[], 1);
+    assert_eq!(host.shell("grep '^build ' calls | cut -d' ' -f3"), "other:2\n".repeat(3));
+}
+
+#[test]
+fn a_case_keeps_its_compose_options_with_a_new_origin() {
+    let host = Host::new("options", "services: {app: {image: 'app:1', profiles: [a]}, tool: {image: ./absent}}");
+    host.rebuild(1);
+    host.expect("run . --seed=0 --profile=a --omit=tool", &[], 1);
+    let case = saved_case(&host.0.join("shaketable-out")).expect("a case");
+    host.expect(&format!("regress add {} --runs=0", case.strip_prefix(&host.0).expect("inside").display()), &[], 0);
+    host.shell("mv compose.yaml stack.yaml");
+    host.expect("regress refresh --scenario=stack.yaml --runs=0", &[], 0);
+    assert_contains(&host.shell("cat scenarios/*/*"), &["stack.yaml --profile a --omit tool"]);
+    assert!(!host.expect("regress run", &[], 0).contains("stored settings"));
+}

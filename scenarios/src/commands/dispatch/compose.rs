@@ -37,8 +37,9 @@ pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
             args.paths = rows(&args.paths)?;
             Ok(())
         }
-        Command::Regress { what: Regress::Add { case, settings, .. } } if !settings.is_empty() => {
-            selector.single(case, &ComposeOptions::default().with_overrides(settings.clone()))
+        Command::Regress { what: Regress::Add { case, settings, images, .. } } if !settings.is_empty() => {
+            let options = ComposeOptions { build: images.build, ..ComposeOptions::default() };
+            selector.single(case, &options.with_overrides(settings.clone()))
         }
         Command::Hunt(args) => selector.several(&mut args.paths, &args.compose),
         Command::Ci(args) => selector.several(&mut args.paths, &args.compose),
