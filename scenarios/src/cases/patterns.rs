@@ -82,7 +82,7 @@ impl Variations<'_> {
         let (events, duration) = (calm.run.coverage.events, calm.run.end.since(Instant::ZERO));
 
         let mut patterns: Vec<Pattern> = Vec::new();
-        for mut trial in hunted.pattern_list(&Profile { events, duration, writers: None, latencies: Vec::new() }) {
+        for mut trial in hunted.pattern_list(&Profile { events, duration, writers: None, latencies: Vec::new() }, &[]) {
             trial.longest_outage = trial.longest_outage.min(LONGEST_OUTAGE);
             let PatternTrial { pattern, target, .. } = &trial;
             if classes.suffices_for(trial.classes) && target.parse().ok().is_none_or(is_hit) {

@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use shaketable_reports::PatternResult;
 use shaketable_sim::history::Outcome;
+use shaketable_sim::id::{Endpoint, NodeId};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Span};
@@ -77,7 +78,9 @@ impl PatternList {
         profile: &Profile,
         ignored: Vec<String>,
     ) -> PatternList {
-        let trials = scenario.pattern_list(profile).into_iter().collect();
+        let is_idle = |node: &NodeId| run.messages.iter().all(|sent| sent.to != Endpoint::Node(*node));
+        let idle = Vec::from_iter(NodeId::all(scenario.plan.nodes).filter(is_idle));
+        let trials = scenario.pattern_list(profile, &idle).into_iter().collect();
         PatternList { trials, ignored, costs: Vec::new(), end_of_load: end_of_load(scenario, run) }
     }
 

@@ -10,7 +10,7 @@ use crate::runtime::Driver;
 use crate::scenario::auto::disruption::fault;
 use crate::scenario::auto::programs::OUTAGES;
 use crate::scenario::auto::programs::audits::POWER_LOSS;
-use crate::scenario::auto::programs::builder::{Builder, Choice, after, with_delay};
+use crate::scenario::auto::programs::builder::{Builder, Choice, after, planned, with_delay};
 use crate::scenario::auto::programs::clocks::Direction;
 use crate::scenario::auto::sample::scale;
 
@@ -116,11 +116,23 @@ pub(super) fn slow_links(run: &mut Builder<'_>, node: &str, start: Span) {
 }
 
 /// A power loss closes no connection. A client that only waits for data never learns of it.
+///
+/// TCP must have acknowledged the request, or its retransmission would get a reset. A stalled sync
+/// delays the response for long enough.
 pub(super) fn half_open_connections(run: &mut Builder<'_>, node: &str, start: Span) {
     let end = run.inject(&[(1, "drop-connection", &[("connections", "all")])], node, start, STALLS[1]);
-    if !run.faults.is_empty() {
-        run.inject(POWER_LOSS, node, end + run.unit, scale(run.unit, 30));
+    if run.faults.is_empty() || run.fault(POWER_LOSS, node, Span::ZERO).is_none() {
+        return;
     }
+    let lasting = run.unit + STALLS[1];
+    run.make_room(end + lasting + run.unit);
+    let loss = (end + lasting).min(scale(run.window, 92)).max(end);
+    // The power loss ends the stall, so that it cannot outlast the heal.
+    let stall =
+        planned("slow-disk", node, &[("by", "0s")]).filter(|stall| loss > end && run.scenario.may_generate(stall));
+    run.faults
+        .extend(stall.map(|stall| with_delay(stall, Delay::Fixed(lasting)).lasting(loss - end, loss - end).at(end)));
+    run.inject(POWER_LOSS, node, loss, scale(run.unit, 30));
 }
 
 /// Returns the length of the first outage, which costs a fraction of the longest.
@@ -298,12 +310,14 @@ pub(super) fn restart_with_later_clock(run: &mut Builder<'_>, node: &str, start:
     restart_after_step(run, node, Direction::Forward, start);
 }
 
-/// The others stall, so that the node restarts with unfinished work whose times it has stored.
+/// The others stall, so that the node restarts with unfinished work whose times it has stored. A
+/// service stays down beyond that stall, so that its callers meet an error after the step.
 fn restart_after_step(run: &mut Builder<'_>, node: &str, direction: Direction, start: Span) {
     let stall = scale(run.window, 50).min(Span::secs(2));
     run.make_room(start + stall);
     if run.fault(KILL, node, Span::ZERO).is_some() && run.step_clocks("all", direction, start + scale(stall, 50)) {
         run.inject(PAUSE, &format!("not({node})"), start, stall);
-        run.inject(KILL, node, start + scale(stall, 75), scale(stall, 10));
+        let downtime = scale(stall, if run.scenario.has_services() { 85 } else { 10 });
+        run.inject(KILL, node, start + scale(stall, 75), downtime);
     }
 }

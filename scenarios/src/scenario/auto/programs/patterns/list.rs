@@ -114,14 +114,15 @@ impl Family {
 
 impl Scenario {
     /// Returns the patterns that this scenario allows, in the order of a hunt: first each kind of
-    /// short fault, and then the families by weighted fair queueing.
-    pub(crate) fn pattern_list(&self, profile: &Profile) -> Vec<PatternTrial> {
+    /// short fault, and then the families by weighted fair queueing. The `idle` nodes have
+    /// no traffic without faults.
+    pub(crate) fn pattern_list(&self, profile: &Profile, idle: &[NodeId]) -> Vec<PatternTrial> {
         let patterns: Vec<Pattern> = Pattern::all().filter(|_| self.freedom.enables(PATTERN_LIST)).collect();
         let mut list = Vec::new();
         for rows in patterns.chunk_by(|one, next| one.family == next.family) {
             let mut trials = Vec::new();
             for (row, pattern) in rows.iter().enumerate() {
-                trials.extend(self.trials_of(pattern, row, profile).into_iter().enumerate());
+                trials.extend(self.trials_of(pattern, row, profile, idle).into_iter().enumerate());
             }
             trials.compact_sort_by_key(|(round, _)| *round);
             let (family, mut spent) = (rows[0].family, 0);
@@ -140,8 +141,8 @@ impl Scenario {
 
     /// Returns the trials of a pattern with their costs. An action under a condition has only one,
     /// whose target rotates, so that the list has the pairs of the product but not all triples.
-    fn trials_of(&self, pattern: &Pattern, row: usize, profile: &Profile) -> Vec<(PatternTrial, u64)> {
-        let mut targets = self.targets(pattern.targets(), profile.writers.as_deref(), row);
+    fn trials_of(&self, pattern: &Pattern, row: usize, profile: &Profile, idle: &[NodeId]) -> Vec<(PatternTrial, u64)> {
+        let mut targets = self.targets(pattern.targets(), profile.writers.as_deref(), idle, row);
         let mut most = targets.len();
         if let (Family::Conditional(condition), 1..) = (pattern.family, most) {
             targets.rotate_left((row + condition) % most);

@@ -148,7 +148,7 @@ impl Builder<'_> {
         self.longest_outage = Span::millis(log_uniform(self.rng, shortest, longest));
         let start = self.rng.span((scale(self.window, 5), scale(self.window, 30))).min(Span::secs(5));
         let (scenario, row) = (self.scenario, self.rng.below(64) as usize);
-        let with_targets = Pattern::all().map(|pattern| (pattern, scenario.targets(pattern.targets(), None, row)));
+        let with_targets = Pattern::all().map(|pattern| (pattern, scenario.targets(pattern.targets(), None, &[], row)));
         let patterns: Vec<_> = with_targets.filter(|(_, targets)| !targets.is_empty()).collect();
         let first = percentile as usize * patterns.len() / 100;
         for (pattern, targets) in patterns[first..].iter().chain(&patterns[..first]) {

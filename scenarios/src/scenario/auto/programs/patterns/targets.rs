@@ -40,20 +40,31 @@ pub(super) enum Targets {
 struct Group {
     name: &'static str,
     nodes: Vec<NodeId>,
+    /// Those of a service that have traffic without faults, or else all. A fault on an idle spare
+    /// affects no caller.
+    active: Vec<NodeId>,
     is_service: bool,
 }
 
 impl Scenario {
     /// Returns the targets as a fault names them. `writers` is `None` if any node may write. `row`
-    /// varies the replica that stands for a group.
-    pub(super) fn targets(&self, targets: Targets, writers: Option<&[NodeId]>, row: usize) -> Vec<String> {
-        let groups = self.exposed_groups();
+    /// varies the replica that stands for a group, and avoids the `idle` ones.
+    pub(super) fn targets(
+        &self,
+        targets: Targets,
+        writers: Option<&[NodeId]>,
+        idle: &[NodeId],
+        row: usize,
+    ) -> Vec<String> {
+        let groups = self.exposed_groups(idle);
         let one_node = |group: &Group| group.replica(row).to_string();
-        let replicas = |group: &Group| Vec::from_iter(group.nodes.iter().take(MAX_REPLICAS).map(NodeId::to_string));
+        let replicas = |group: &Group| {
+            let spares = group.nodes.iter().filter(|node| !group.active.contains(node));
+            Vec::from_iter(group.active.iter().chain(spares).take(MAX_REPLICAS).map(NodeId::to_string))
+        };
         let declared = self.runtime.dependencies(self.plan.nodes);
-        let is_caller =
-            |group: &&Group| group.is_service && !declared.is_empty() && !declared.contains(&group.nodes[0]);
-        let (callers, servers): (Vec<&Group>, Vec<&Group>) = groups.iter().partition(is_caller);
+        let (callers, servers): (Vec<&Group>, Vec<&Group>) =
+            groups.iter().partition(|group| group.is_caller(&declared));
         let dependencies = self.dependency_targets(&servers, row);
         let writes = |group: &&Group| writers.is_none_or(|all| group.nodes.iter().any(|node| all.contains(node)));
         match targets {
@@ -76,16 +87,27 @@ impl Scenario {
         }
     }
 
+    /// Returns the dependencies that have replicas, but lose none of them permanently.
+    pub(crate) fn groups_without_failover(&self) -> Vec<&'static str> {
+        let (groups, declared) = (self.exposed_groups(&[]), self.runtime.dependencies(self.plan.nodes));
+        let lost = self.expendable_targets(&groups);
+        let is_tested = |group: &Group| {
+            lost.iter().any(|target| *target == group.nodes[0].to_string() || (target == "leader" && !group.is_service))
+        };
+        let replicated = groups.iter().filter(|group| group.nodes.len() > 1 && !group.is_caller(&declared));
+        replicated.filter(|group| self.uses_sockets() && !is_tested(group)).map(|group| group.name).collect()
+    }
+
     /// Returns the groups that accept some faults, with the dependencies first.
-    fn exposed_groups(&self) -> Vec<Group> {
+    fn exposed_groups(&self, idle: &[NodeId]) -> Vec<Group> {
         let kinds = self.protocol.node_kinds(&self.config, self.plan.nodes);
         if kinds.is_empty() {
-            return vec![Group { name: "server", nodes: NodeId::all(self.plan.nodes).collect(), is_service: false }];
+            return vec![Group::new("server", NodeId::all(self.plan.nodes).collect(), false, idle)];
         }
         let mut groups = Vec::new();
         for (rules, (name, nodes)) in self.protocol.group_rules().zip(kinds) {
             if !rules.is_setup_job && rules.exempt.contains(&false) && !nodes.is_empty() {
-                groups.push(Group { name, nodes, is_service: rules.is_service });
+                groups.push(Group::new(name, nodes, rules.is_service, idle));
             }
         }
         let dependencies = self.runtime.dependencies(self.plan.nodes);
@@ -116,7 +138,7 @@ impl Scenario {
     fn expendable_targets(&self, groups: &[Group]) -> Vec<String> {
         if let Some(Value::Names(names)) = self.config.get(EXPENDABLE) {
             let named = groups.iter().filter(|group| names.iter().any(|name| name == group.name));
-            return named.map(|group| group.nodes[0].to_string()).collect();
+            return named.map(|group| group.active[0].to_string()).collect();
         }
         // Only an observed election shows that a cluster is meant to replace a node. A test command
         // may expect every node after the heal.
@@ -129,9 +151,19 @@ impl Scenario {
 }
 
 impl Group {
+    fn new(name: &'static str, nodes: Vec<NodeId>, is_service: bool, idle: &[NodeId]) -> Group {
+        let has_traffic = is_service && nodes.iter().any(|node| !idle.contains(node));
+        let active = nodes.iter().copied().filter(|node| !has_traffic || !idle.contains(node)).collect();
+        Group { name, nodes, active, is_service }
+    }
+
+    fn is_caller(&self, dependencies: &[NodeId]) -> bool {
+        self.is_service && !dependencies.is_empty() && !dependencies.contains(&self.nodes[0])
+    }
+
     /// The replicas of a service are alike. In another group, the first node is often the primary.
     fn replica(&self, row: usize) -> NodeId {
-        self.nodes[if self.is_service { row % self.nodes.len() } else { 0 }]
+        self.active[if self.is_service { row % self.active.len() } else { 0 }]
     }
 
     fn is_cluster(&self) -> bool {
