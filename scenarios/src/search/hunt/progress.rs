@@ -155,6 +155,11 @@ impl Lane {
                 None => "long outages, which `[swarm]` or the end of the faults rules out".to_owned(),
             };
             add(RemarkClass::Gap, "longer-outages", &reason, "state one in a [[fault]] if it matters");
+            if let groups @ [_, ..] = &scenario.groups_without_failover()[..] {
+                let reason = format!("failover of {}, because every replica returns", groups.join(", "));
+                let remedy = format!("if one may be lost permanently, add `expendable = {groups:?}` to [program]");
+                add(RemarkClass::Gap, "untested-failover", &reason, &remedy);
+            }
         }
         if self.patterns.results(scenario).any(|(.., result)| result == State::Unchecked) {
             let remedy = "add an `after` command, or a workload that continues after the faults";
