@@ -259,6 +259,7 @@ pub(crate) static TEST: &[Param] = &[
     optional("template", Shape::Text, "the name of the template to run; by default, the seed selects one"),
     optional("concurrency", Shape::Count(1, 32), "the maximum number of concurrent template commands"),
     optional("service", Shape::Text, "the group whose image and environment the test machine has"),
+    optional(REPLACE_SERVICE, Shape::Flag, "do not start that service of the Compose file, unless it is a server"),
     optional("env", OPEN, "further environment variables of the commands, by name"),
     optional("model", Shape::Text, "the model that checks the history in $SHAKETABLE_HISTORY, as in `check --model`"),
     optional("level", Shape::Text, "the consistency level of that history, as in `check --level`"),
@@ -271,6 +272,9 @@ pub(crate) static TEST: &[Param] = &[
     ),
     optional("race", Shape::Table(search::RACE), "two requests of the suite that are sent at once, as in a saved case"),
 ];
+
+/// A key of `[program.test]`, which the expansion of a Compose file consumes.
+pub(crate) const REPLACE_SERVICE: &str = "replace-service";
 
 /// The key of a group that holds the secrets and configs of a Compose service.
 pub(crate) const MOUNTED_FILES: &str = "mounted-files";
@@ -313,7 +317,7 @@ pub(crate) static LIMITS: &[Param] = &[
 
 /// The keys of `[program.groups.NAME]`. They replace those of `[program]`, or add to its tables.
 pub(crate) static GROUP: &[Param] = &[
-    Param::count("nodes", 1..=100, 1, "the number of nodes"),
+    Param::count("nodes", 0..=100, 1, "the number of nodes; 0 if the group only describes the test machine"),
     Param::choice(
         "role",
         &[

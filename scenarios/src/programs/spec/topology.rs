@@ -106,7 +106,7 @@ impl Program {
 
     /// Returns the group that stands for the host.
     pub(in crate::programs) fn host_group(&self) -> Option<usize> {
-        self.groups.iter().position(|group| group.software.service.network.mode == NetworkMode::Host)
+        self.groups.iter().position(|group| group.nodes > 0 && group.software.service.network.mode == NetworkMode::Host)
     }
 
     /// Returns the machine whose network interface a machine uses.
@@ -155,7 +155,8 @@ impl Program {
     }
 
     pub(in crate::programs) fn node_fixed_at(&self, address: Ipv4Addr) -> Option<usize> {
-        let group = self.groups.iter().position(|group| group.software.service.address == Some(address))?;
+        let group =
+            self.groups.iter().position(|group| group.nodes > 0 && group.software.service.address == Some(address))?;
         Some(self.members(group).start)
     }
 }

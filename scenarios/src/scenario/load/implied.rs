@@ -143,7 +143,7 @@ fn grouped_nodes(program: &Raw) -> Option<Raw> {
     // Otherwise the common command is probably meant for nodes outside the groups.
     let is_inherited = groups().all(is_service) && groups().any(|group| group.get("command").is_none());
     let size = |group: &Raw| match group.get("nodes") {
-        Some(&Raw { kind: RawKind::Int(nodes @ 1..=100), .. }) => nodes,
+        Some(&Raw { kind: RawKind::Int(nodes @ 0..=100), .. }) => nodes,
         _ => 1,
     };
     (program.get("command").is_none() || is_inherited)

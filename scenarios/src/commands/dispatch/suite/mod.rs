@@ -23,6 +23,7 @@ use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 use crate::output::shell::quoted_word;
 use crate::output::terminal::{print, tell};
+use crate::programs::keys::REPLACE_SERVICE;
 use crate::programs::{DEFAULT_IMAGES, escape};
 use crate::scenario::load::application_in;
 use crate::triage::Baseline;
@@ -42,8 +43,14 @@ pub(crate) struct TestArgs {
     setup: Option<String>,
 
     /// Run the tests in the image of this service, with its environment and volumes
+    ///
+    /// The tests replace the service's command, unless the Compose file shows it to be a server.
     #[arg(long, value_name = "SERVICE")]
     service: Option<String>,
+
+    /// Also start that service's own command, even if it does not look like a server
+    #[arg(long, requires = "service")]
+    start_service: bool,
 
     /// Omit a table, `TABLE.COLUMN` or route from the check of concurrent requests; repeat for each
     #[arg(long, value_name = "NAME")]
@@ -231,6 +238,7 @@ impl TestArgs {
         let command = Vec::from_iter(words.iter().map(|word| quoted_word(word))).join(" ");
         lines.extend([String::new(), "[program.test]".to_owned(), format!("suite = {}", string(&escape(&command)))]);
         lines.extend(self.service.iter().map(|service| format!("service = {}", string(service))));
+        lines.extend((self.service.is_some() && !self.start_service).then(|| format!("{REPLACE_SERVICE} = true")));
         let setup = self.setup.as_ref().map(|script| escape(&format!("sh -c {}", quoted_word(script))));
         lines.extend(setup.map(|command| format!("setup = {}", string(&command))));
         if !self.ignore_races.is_empty() {

@@ -264,7 +264,7 @@ impl Reader {
             aliases.chain([(name, raw)]).find(|(name, _)| self.group_named(name).is_some_and(|other| other != index));
         if let Some((name, place)) = taken.filter(|_| self.errors.is_empty()) {
             self.errors.push(place.error(format!("the name `{name}` already refers to other nodes")));
-        } else if is_service(index) && self.errors.is_empty() {
+        } else if is_service(index) && self.program.groups[index].nodes > 0 && self.errors.is_empty() {
             let nodes = self.program.members(index).end;
             self.check_hostname(&self.program.name(nodes - 1, nodes), MAX_LABEL, raw);
         }

@@ -9,6 +9,7 @@ use shaketable_sim::time::Span;
 
 use super::operations::has_templates;
 use super::{Reader, entries, setting, text};
+use crate::programs::keys::REPLACE_SERVICE;
 use crate::programs::keys::search::{ONLY, REVIEW};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Group, Program, Software};
@@ -76,6 +77,10 @@ impl Reader {
                 self.errors.push(place.error(format!("the environment variable `{name}` cannot be set")));
             }
             tests.env.push((name, self.template(place, false)));
+        }
+        if let Some(place) = raw.get(REPLACE_SERVICE) {
+            let error = place.error(format!("`{REPLACE_SERVICE}` needs a `service` of a Compose file"));
+            self.errors.push(error.help("to start no node of a group, give it `nodes = 0`"));
         }
         let mut software = self.test_machine(raw.get("service"));
         software.env.retain(|(name, _)| tests.env.iter().all(|(own, _)| own != name));

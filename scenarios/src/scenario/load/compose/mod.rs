@@ -7,6 +7,7 @@ mod groups;
 mod host;
 mod options;
 pub(super) mod secrets;
+mod test_service;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -120,6 +121,7 @@ fn apply(
         included.hints = services.iter().filter_map(build_hint).collect();
         options::omit(&mut program, &options.omitted);
         groups::add(&mut program, &services, directory, &mut included.errors);
+        included.notes.extend(test_service::replace(&mut program));
         for exemption in &options.exemptions {
             included.errors.extend(options::exempt(&mut program, &files[0].with(exemption)).err());
         }
