@@ -44,6 +44,8 @@ pub struct Container {
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
+    /// Whether jobs report [`crate::Output::JobText`], and Ruby takes their output for a terminal.
+    pub follows_progress: bool,
 }
 
 /// A directory of the host that guests see at [`crate::SCENARIO`], below a writable layer.
@@ -55,6 +57,8 @@ pub struct Project {
     pub is_optional: bool,
     /// Whether its files keep the order of their times, and are also at their paths on the host.
     pub is_as_on_host: bool,
+    /// Whether programs also start at that path, instead of in [`crate::SCENARIO`].
+    pub works_in_place: bool,
     /// The user's home directory, if that gets a writable layer too.
     pub home: Option<PathBuf>,
 }

@@ -114,6 +114,15 @@ pub enum Output {
     /// A line of a job's standard output or standard error. Its background processes can write
     /// after [`Output::JobExit`].
     JobLine(Job, String),
+    /// A part of a line that a job writes in several calls. The whole line follows its last part.
+    JobText {
+        /// The job that has written it.
+        job: Job,
+        /// The part, without a newline.
+        text: String,
+        /// Whether it is the first part.
+        starts_line: bool,
+    },
     /// A line that was written to a file in [`OUTPUT`].
     Record {
         /// The path of the file, relative to the directory.

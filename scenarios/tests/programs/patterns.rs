@@ -91,7 +91,7 @@ pub(crate) struct System {
     pub(super) project: Project,
     scenario: fn(&str) -> String,
     /// The name and the target of each pattern.
-    list: Vec<(String, String)>,
+    pub(super) list: Vec<(String, String)>,
 }
 
 fn patterns(hunted: &Value) -> &[Value] {
@@ -104,7 +104,7 @@ fn names(hunted: &Value) -> Vec<(String, String)> {
 }
 
 impl System {
-    fn new(project: Project, scenario: fn(&str) -> String) -> System {
+    pub(super) fn new(project: Project, scenario: fn(&str) -> String) -> System {
         file(&project.0, "s.toml", &scenario(""));
         let hunted = project.json("hunt s.toml --from=0 --runs=1 --out=list", 0);
         System { project, scenario, list: names(&hunted) }

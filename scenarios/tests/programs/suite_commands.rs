@@ -4,9 +4,10 @@ use std::fs::{self, File};
 use std::time::Duration;
 
 use super::project::{Project, assert_has, case_of};
-use super::suite_verdicts::{project, without, write_tests};
+use super::suite_marks::output;
+use super::suite_verdicts::{SUITE, project, without, write_tests};
 use super::suites::{findings, hunt};
-use crate::common::{command, file};
+use crate::common::{command, file, folder};
 
 const PASSES: &str = "t sets 'post /set/a?5 && is a 5'";
 const API: &str = "services:\n  api: {image: api, command: /counter serve, ports: ['8080:8080']}\n";
@@ -155,4 +156,38 @@ fn a_link_within_the_project_follows_its_rebuilt_target() {
     file(&project.0, "built", "old");
     std::os::unix::fs::symlink("built", project.0.join("link")).unwrap();
     assert_has(&hunt(&project, &without("patterns"), "--from=0 --runs=2", 0).to_string(), &["2 of 2 tests passed"]);
+}
+
+#[test]
+fn a_suite_works_at_its_own_path_and_keeps_the_old_one() {
+    let project = project("own-path", &["pwd; echo new >made; cat /scenario/made"]);
+    let own = project.0.canonicalize().unwrap();
+    assert_eq!(output(&project, SUITE), [own.to_str().unwrap(), "new"]);
+    assert_eq!(output(&project, &format!("{SUITE}[program]\nexecution-model = 5")), ["/scenario", "new"]);
+}
+
+#[test]
+fn a_case_whose_test_prints_its_path_survives_a_move() {
+    let project = project("printed-path", &["t \"$PWD/opens\" true", "t \"$PWD/adds\" 'post /add/b && is b 1'"]);
+    let hunted = hunt(&project, &without("patterns"), "--from=0 --runs=9", 1);
+    project.expect(&["regress", "add", case_of(&hunted["found"][0]), "--runs=0"], 0);
+    let moved = Project(folder("programs-counter-other-path").join("deeper"));
+    fs::rename(&project.0, &moved.0).unwrap();
+    assert_eq!(moved.json("regress run", 0)["cases"][0]["result"], "still-fails");
+}
+
+#[test]
+fn the_tests_replace_the_command_of_a_service_that_only_runs_tests() {
+    let project = project("runner", &[]);
+    compose(&project.0, &format!("{API}  a-runner: {{image: api, command: /absent, depends_on: [api]}}"));
+    let test = |options: &str, code| {
+        let line = format!("test --from=0 --runs=2 {options} -- /counter POST /set/a?1");
+        run(&project, ".", &Vec::from_iter(line.split(' ')), code)
+    };
+    test("--service=a-runner", 0);
+    assert_has(&test("--service=a-runner --start-service", 2), &["`/absent` does not exist"]);
+    test("--service=api --omit=a-runner", 0);
+    let scenario = without("patterns");
+    assert_has(&project.run(&scenario.replace("suite =", "replace-service = true\nsuite ="), 2), &["a Compose file"]);
+    assert_has(&project.run(&scenario.replace("role =", "nodes = 0\nrole ="), 2), &["can have no nodes"]);
 }

@@ -8,7 +8,7 @@ use super::rebuilds::edit;
 use super::suites::{findings, hunt};
 use crate::common::{file, folder};
 
-const SUITE: &str = "protocol = 'program'\nduration = '10s'\n\
+pub(super) const SUITE: &str = "protocol = 'program'\nduration = '10s'\n\
     [program.groups.api]\nrole = 'service'\ncommand = './counter serve'\npublish = ['8080:8080']\n\
     [program.test]\nsuite = 'sh tests.sh'\n";
 

@@ -96,6 +96,10 @@ impl Reader {
         Ok(Received { bytes })
     }
 
+    pub(crate) fn is_fed_by(&self, writer: &Writer) -> bool {
+        Rc::ptr_eq(&self.0, &writer.0)
+    }
+
     pub(super) fn available(&self) -> usize {
         self.0.borrow().bytes.len()
     }

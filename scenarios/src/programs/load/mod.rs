@@ -100,7 +100,7 @@ pub(super) fn load<'a>(
     if let Some(directory) = raw.get("directory").filter(|_| !paths.base.is_dir()) {
         return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
     }
-    let mut reader = Reader { program: settings(&args, paths), errors };
+    let mut reader = Reader { program: settings(&args, file, paths), errors };
     reader.program.mentions_address = mentions_address(raw) || root.get("clients").is_some_and(mentions_address);
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
@@ -143,12 +143,13 @@ impl Draft<'_> {
 }
 
 /// Returns a program without software.
-fn settings(args: &Args, paths: Paths) -> Program {
+fn settings(args: &Args, file: &Path, paths: Paths) -> Program {
     let defaults = Args::defaults(LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
     let model = ExecutionModel::of(args);
     let default_memory = if model.has(Feature::Overcommit) { 8192 } else { 4096 };
     Program {
+        file: file.to_owned(),
         model,
         maelstrom: Options::of(args).filter(|_| args.choice("interface") == MAELSTROM),
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
@@ -305,6 +306,11 @@ impl Reader {
                 "coordinator" => Duty::Up,
                 _ => Duty::Nothing,
             };
+            let test_service = text(setting(raw, "test").and_then(|test| test.get("service")));
+            if let Some(nodes) = place.get("nodes").filter(|_| group.count("nodes") == 0 && test_service != Some(name))
+            {
+                self.errors.push(nodes.error("only the `service` of [program.test] can have no nodes"));
+            }
             let software = self.software(common.clone(), group, place);
             self.program.groups.push(Group { name, nodes: group.count("nodes") as usize, duty, software });
         }

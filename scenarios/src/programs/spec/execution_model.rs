@@ -95,6 +95,10 @@ pub(in crate::programs) enum Feature {
     HostPorts,
     /// A full disk writes the bytes that fit.
     ShortWrites,
+    /// Progress marks and the verbose lines of Minitest are results, and Ruby does not buffer them.
+    ProgressMarks,
+    /// A suite starts at its project's own path.
+    ProjectInPlace,
 }
 
 impl Feature {
@@ -111,6 +115,7 @@ impl Feature {
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls | StartupControl | RustNames => 4,
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
             AllRequests | ProjectAsOnHost | HostPorts | ShortWrites => 5,
+            ProgressMarks | ProjectInPlace => 6,
         }
     }
 }

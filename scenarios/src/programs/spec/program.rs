@@ -52,6 +52,8 @@ pub(in crate::programs) fn intern(text: &str) -> &'static str {
 
 /// The validated content of `[program]`.
 pub(in crate::programs) struct Program {
+    /// The scenario, as commands name it.
+    pub(in crate::programs) file: PathBuf,
     /// The version of the execution model, which selects defaults and checks.
     pub(in crate::programs) model: ExecutionModel,
     /// `None` if the programs use sockets.

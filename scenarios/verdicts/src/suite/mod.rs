@@ -46,7 +46,25 @@ pub enum Test {
     Whole,
 }
 
+/// The start of the name of a test for which the runner prints only a progress mark.
+const NUMBER: &str = "unnamed #";
+
 impl Test {
+    /// Returns the name of a test that has only a position in its suite, from 1.
+    pub fn name_of_number(position: usize) -> String {
+        format!("{NUMBER}{position}")
+    }
+
+    /// Returns whether a name is only a position. In another seed, it may mean another test.
+    pub fn is_number(name: &str) -> bool {
+        name.starts_with(NUMBER)
+    }
+
+    /// Returns whether the test has such a name.
+    pub fn is_unnamed(&self) -> bool {
+        matches!(self, Test::Named(name) if Test::is_number(name))
+    }
+
     /// Returns whether the runner prints the same name for both. Such tests are numbered, as in
     /// `works (2)`, so an edit of the suite can turn one into another.
     pub fn has_name_of(&self, other: &Test) -> bool {
@@ -83,13 +101,40 @@ pub struct Start {
     has_succeeded: bool,
     /// What follows the last result.
     last_words: Message,
+    /// The names of the unnamed tests that have failed, from the reports on them.
+    titles: Vec<Test>,
 }
 
 impl Start {
     /// Describes a start by its results, its exit status, and the output after its last result.
     pub fn new(reports: Vec<Report>, has_succeeded: bool, last_words: Message) -> Start {
         let positions = reports.iter().enumerate().map(|(index, report)| (report.name.clone(), index)).collect();
-        Start { reports, positions, has_succeeded, last_words }
+        Start { reports, positions, has_succeeded, last_words, titles: Vec::new() }
+    }
+
+    /// Adds the names that the runner has revealed for its failed unnamed tests.
+    pub fn with_titles(self, titles: Vec<Test>) -> Start {
+        Start { titles, ..self }
+    }
+
+    /// Returns the passing test that covers the test of a saved case. That is the whole command if
+    /// no passing test has a name.
+    pub fn covering(&self, test: &Test) -> Option<Test> {
+        let passing = self.passing();
+        if !test.is_unnamed() && passing.contains(test) {
+            return Some(test.clone());
+        }
+        let is_excluded = self.titles.contains(test) || self.report(test).is_some_and(|it| it.status != Status::Passed);
+        let passed = self.with_status(Status::Passed);
+        (!is_excluded && !passed.is_empty() && passed.iter().all(Test::is_unnamed)).then_some(Test::Whole)
+    }
+
+    /// Treats a flaky test like one that has failed, so that no verdict rests on it.
+    pub fn exclude(&mut self, test: &Test) {
+        if let Some(index) = self.position(test) {
+            self.reports[index].status = Status::Failed;
+        }
+        self.has_succeeded = false;
     }
 
     fn position(&self, test: &Test) -> Option<usize> {

@@ -26,7 +26,7 @@ impl Kernel {
         stdio: Stdio,
     ) -> Result<(Tid, Option<HostTerminal>), Error> {
         let filter = filter::program(&self.config, is_init).map_err(|error| Error(error.to_string()))?;
-        let (tracee, terminal) = self.sandbox.spawn(command, &self.config.working_directory, &filter, stdio)?;
+        let (tracee, terminal) = self.sandbox.spawn(command, &self.config.start_directory(), &filter, stdio)?;
         let mut pid = Status::of(tracee.tid)?.guest_id("NSpid");
         if is_init {
             self.real_init = pid;
@@ -66,12 +66,13 @@ impl Kernel {
         Ok(self.add_job(RunningJob { leader: Some(pid), console, is_attached: false }))
     }
 
-    pub(super) fn add_job(&mut self, running: RunningJob) -> Job {
+    pub(super) fn add_job(&mut self, mut running: RunningJob) -> Job {
         self.started_jobs += 1;
         let job = Job(self.started_jobs);
         if let Some(leader) = running.leader {
             self.process(leader).job = Some(job);
         }
+        running.console.followed = self.config.container.follows_progress.then_some(job);
         self.jobs.insert(job, running);
         job
     }

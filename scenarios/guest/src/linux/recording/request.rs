@@ -149,6 +149,7 @@ impl Response {
             Output::Stdout(line) | Output::Stderr(line) | Output::JobLine(_, line) | Output::Record { line, .. } => {
                 line.len() as u64
             }
+            Output::JobText { text, .. } => text.len() as u64,
             _ => 0,
         };
         outputs.iter().map(|output| OVERHEAD + data(output)).sum()

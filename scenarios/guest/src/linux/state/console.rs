@@ -15,9 +15,11 @@ pub(in crate::linux) struct Console {
     pub(in crate::linux) stdin: Writer,
     /// Standard output and standard error, each with its unfinished line.
     outputs: [(Reader, Vec<u8>); 2],
+    /// Its job, if the parts of lines are reported.
+    pub(in crate::linux) followed: Option<Job>,
 }
 
-duplicate!(Console: deep [stdin, outputs]);
+duplicate!(Console: deep [stdin, outputs] clone [followed]);
 
 impl Console {
     /// Returns the console, and the files of descriptors 0 to 2.
@@ -25,9 +27,13 @@ impl Console {
         let [(input, stdin), (stdout, output), (stderr, errors)] = [(); 3].map(|()| pipe(CAPACITY, false));
         let files = [Kind::PipeReader(input), Kind::PipeWriter(output), Kind::PipeWriter(errors)];
         (
-            Console { stdin, outputs: [(stdout, Vec::new()), (stderr, Vec::new())] },
+            Console { stdin, outputs: [(stdout, Vec::new()), (stderr, Vec::new())], followed: None },
             files.map(|kind| File::new(kind, false)),
         )
+    }
+
+    pub(in crate::linux) fn is_followed_output(&self, file: &File) -> bool {
+        self.followed.is_some() && matches!(&file.kind, Kind::PipeWriter(writer) if self.outputs[0].0.is_fed_by(writer))
     }
 
     /// Moves complete lines to `outputs`, or all text if `flush` is set. Returns the number of new
@@ -37,18 +43,26 @@ impl Console {
         for ((reader, line), output) in self.outputs.iter_mut().zip([Output::Stdout, Output::Stderr]) {
             let bytes = reader.read(usize::MAX, false).unwrap_or_default().bytes;
             count += bytes.len() as u64;
-            let mut emit = |line: &mut Vec<u8>| {
+            let emit = |line: &mut Vec<u8>, outputs: &mut Vec<Output>| {
                 outputs.push(output(String::from_utf8_lossy(line.trim_ascii_end()).into_owned()));
                 line.clear();
             };
             for piece in bytes.split_inclusive(|&byte| byte == b'\n') {
+                let (text, starts_line) = (piece.strip_suffix(b"\n").unwrap_or(piece), line.is_empty());
+                if let Some(job) = self.followed.filter(|_| !starts_line || text.len() == piece.len()) {
+                    outputs.push(Output::JobText {
+                        job,
+                        text: String::from_utf8_lossy(text).into_owned(),
+                        starts_line,
+                    });
+                }
                 line.extend(piece);
                 if piece.ends_with(b"\n") {
-                    emit(line);
+                    emit(line, outputs);
                 }
             }
             if flush && !line.is_empty() {
-                emit(line);
+                emit(line, outputs);
             }
         }
         count

@@ -46,16 +46,24 @@ fn unpublished_services(run: &Examination<'_>) -> Vec<String> {
         .collect()
 }
 
+/// Returns whether a test has passed. Mere dots do not outweigh the failure of the command.
+fn has_pass(attempt: &Attempt, start: &Start) -> bool {
+    start.passing().contains(&Test::Whole)
+        || attempt.results.iter().any(|result| result.status == Status::Passed && !result.is_doubtful)
+}
+
 /// Returns why nothing can be compared with a baseline, if no test passes.
 fn refusal(run: &Examination<'_>, attempt: &Attempt, start: &Start) -> Option<String> {
-    if !start.passing().is_empty() {
+    if has_pass(attempt, start) {
         return None;
     }
     let failed = start.with_status(Status::Failed).into_iter().next();
     let failed = failed.or(start.has_unreported_failure().then_some(Test::Whole));
     let summary = match &failed {
         Some(Test::Whole) => "it fails without faults".to_owned(),
-        Some(first) => format!("no test passes without faults; the first to fail is {}", subject(first)),
+        Some(first) => {
+            format!("no test passes without faults; the first to fail is {}", subject(&attempt.titled(first)))
+        }
         None => "all of its tests are skipped; they may need an environment variable".to_owned(),
     };
     let failure = failed.map(|test| attempt.failure(&test));
@@ -79,7 +87,7 @@ impl Examination<'_> {
     }
 
     /// Executes the run without faults. If it is unusable, this run gets no verdict.
-    pub(super) fn suite_baseline(&mut self) -> Result<Option<(Start, RequestLog)>, Cancelled> {
+    pub(super) fn suite_baseline(&mut self) -> Result<Option<(Attempt, RequestLog)>, Cancelled> {
         let control = self.execute(self.baseline_plan(), self.args())?;
         let Some(attempt) = Observed::of(&control.diagnosis).and_then(|observed| observed.attempts.first()) else {
             let why =
@@ -92,19 +100,27 @@ impl Examination<'_> {
             self.withdraw_pass(why, Some(Abort::CannotSimulate));
             return Ok(None);
         }
-        Ok(Observed::of(&control.diagnosis).map(|observed| (start, observed.requests.clone())))
+        Ok(Observed::of(&control.diagnosis).map(|observed| (attempt.clone(), observed.requests.clone())))
     }
 }
 
 /// Concludes the run without faults itself. Returns its sites.
-pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestReport {
-    let Some(attempt) = observed.attempts.first() else { return RequestReport::default() };
-    let start = attempt.start();
+pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {
+    let Some(attempt) = observed.attempts.first() else { return Ok(RequestReport::default()) };
+    let (start, flaky) = (attempt.start().with_titles(attempt.titles()), run.flaky_tests(attempt)?);
+    if let Some(test) = flaky.first().filter(|_| !has_pass(attempt, &start)) {
+        let (reason, remedy) = run.describe_flaky(test, run.setting.seed);
+        let mut lines = vec![reason, remedy, "no test passes in this seed; `--from` selects another".to_owned()];
+        lines.extend(attempt.by_titles(&attempt.titles()).failure(test).story());
+        run.withdraw_pass(lines.join("\n"), None);
+        return Ok(RequestReport::default());
+    }
     if let Some(why) = refusal(run, attempt, &start) {
         run.withdraw_pass(why, Some(Abort::CannotSimulate));
-        return RequestReport::default();
+        return Ok(RequestReport::default());
     }
-    describe_tests(run, attempt, &start);
+    flaky.iter().take(MAX_LISTED).for_each(|test| run.report_flaky(test, run.setting.seed));
+    describe_tests(run, attempt, &start, &flaky[..flaky.len().min(MAX_LISTED)]);
     describe_traffic(run, observed);
     let mut sites = sites(&observed.requests);
     // The report lists the excluded tests, whose faults nothing could judge.
@@ -118,7 +134,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestRe
             "select tests that commit, such as Django's `TransactionTestCase`, or turn transactional tests off";
         run.remark(RemarkClass::Gap, Remark::UNTESTED_SUITE, &reason, remedy);
     }
-    RequestReport {
+    Ok(RequestReport {
         sites,
         observations: Vec::new(),
         cleared: start.passing(),
@@ -126,10 +142,10 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestRe
         writers: races::writers(run, observed),
         race: None,
         has_application: !applications(&observed.requests, run.setting.plan.nodes).is_empty(),
-    }
+    })
 }
 
-fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start) {
+fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start, flaky: &[Test]) {
     if let Some(why) = &attempt.expiry {
         let reason = format!("the last tests, because the suite is killed even without faults: {why}");
         run.remark(
@@ -161,14 +177,18 @@ fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start) {
     // Some runners report every test after one that hangs as failed.
     let last_failures = attempt.results.iter().rev().take_while(|result| result.status == Status::Failed).count();
     if let (MIN_ABANDONED.., Some(first)) = (last_failures, failed.len().checked_sub(last_failures)) {
-        let reason =
-            format!("the {} tests after {} fail without faults too", last_failures - 1, subject(&failed[first]));
+        let reason = format!(
+            "the {} tests after {} fail without faults too",
+            last_failures - 1,
+            subject(&attempt.titled(&failed[first]))
+        );
         run.remark(RemarkClass::Gap, "excluded-test", &reason, "omit that test if it ends the suite");
         failed.truncate(first + 1);
     }
+    failed.retain(|test| !flaky.contains(&attempt.titled(test)));
     for test in failed.iter().take(MAX_LISTED) {
         let message = attempt.failure(test).message().map(|message| format!(" ({message})"));
-        let reason = format!("{} fails without faults{}", subject(test), message.unwrap_or_default());
+        let reason = format!("{} fails without faults{}", subject(&attempt.titled(test)), message.unwrap_or_default());
         run.remark(RemarkClass::Gap, "excluded-test", &reason, "it is excluded");
     }
     if let more @ 1.. = failed.len().saturating_sub(MAX_LISTED) {

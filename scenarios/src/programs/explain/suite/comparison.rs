@@ -1,9 +1,9 @@
 //! Judges a run of a suite whose faults select requests.
 
 use shaketable_sim::faults::InjectedFault;
-use shaketable_sim::protocol::internal::RequestSelector;
+use shaketable_sim::protocol::internal::{RemarkClass, RequestSelector};
 use shaketable_verdicts::Step;
-use shaketable_verdicts::suite::comparison::{Comparison, Control, Fault, Judgement, RefuseRequests};
+use shaketable_verdicts::suite::comparison::{Comparison, Control, Fault, Judgement};
 use shaketable_verdicts::suite::{Baseline, Test};
 use shaketable_verdicts::trials::Observation;
 
@@ -20,33 +20,52 @@ use crate::runtime::story::extend_lead;
 
 /// Judges each fault that selects a request, and reports the worst finding.
 pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {
-    let (Some(attempt), Some((without_faults, requests))) = (observed.attempts.first(), run.suite_baseline()?) else {
+    let (Some(attempt), Some((calm, requests))) = (observed.attempts.first(), run.suite_baseline()?) else {
         return Ok(RequestReport::default());
     };
-    let (baseline, start) = (Baseline(&without_faults), &attempt.start());
-    let (mut faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline);
-    // Only a screening has planned its faults for the requests of the baseline. Nothing can have
-    // displaced its first one.
-    for (fault, hit) in faults.iter_mut().zip(&hits).skip(1).filter(|_| run.is_suite_disabled()) {
-        fault.is_displaced = hit.is_some_and(|hit| !requests.contexts.contains(&hit.context));
-    }
-    let mut control = None;
-    let (comparison, mut judgements) = loop {
-        let comparison = Comparison { baseline, start, faults: &faults, control: control.as_ref() };
-        match comparison.step() {
-            Step::Run(RefuseRequests) => control = Some(run.with_refusals(&hits)?),
-            Step::Done(judgements) => break (comparison, judgements),
+    let (mut without_faults, start) = (calm.start(), &attempt.start());
+    let (mut control, mut met_flaky) = (None, Vec::new());
+    // A flaky test may stand before one that shows a bug, so the run is judged again without it.
+    let (faults, hits, mut judgements) = 'judge: loop {
+        let baseline = Baseline(&without_faults);
+        let (mut faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline);
+        // Only a screening has planned its faults for the requests of the baseline. Nothing can
+        // have displaced its first one.
+        for (fault, hit) in faults.iter_mut().zip(&hits).skip(1).filter(|_| run.is_suite_disabled()) {
+            fault.is_displaced = hit.is_some_and(|hit| !requests.contexts.contains(&hit.context));
         }
-    };
-    // A screening only selects the faults that then run alone.
-    if !run.run_control.is_saved_case && !run.is_suite_disabled() {
-        for (index, Judgement { observation, witness }) in judgements.iter_mut().enumerate() {
+        let Step::Done(mut judgements) =
+            (Comparison { baseline, start, faults: &faults, control: control.as_ref() }).step()
+        else {
+            control = Some(run.with_refusals(&hits)?);
+            continue;
+        };
+        // A screening only selects the faults that then run alone.
+        let confirms = !run.run_control.is_saved_case && !run.is_suite_disabled();
+        for (index, Judgement { observation, witness }) in judgements.iter_mut().enumerate().filter(|_| confirms) {
             if let (Observation::Failed, Some(witness), Some(hit)) = (*observation, witness, hits[index]) {
-                let caller = &faults[index].tests[0];
-                *observation = repeat(run, Candidate { baseline, witness, caller, hit, requests: &requests })?;
+                let (caller, title) = (&faults[index].tests[0], &attempt.titled(witness));
+                *observation = repeat(run, Candidate { baseline, witness, title, caller, hit, requests: &requests })?;
+                if *observation == Observation::Flaky {
+                    met_flaky.push(index);
+                    without_faults.exclude(witness);
+                    continue 'judge;
+                }
             }
         }
+        break (faults, hits, judgements);
+    };
+    for index in met_flaky {
+        // The flaky test may have been the only check of the fault.
+        if !matches!(judgements[index].observation, Observation::Failed | Observation::Undecided) {
+            judgements[index].observation = Observation::Flaky;
+        }
     }
+    if attempt.results.is_empty() && !calm.results.is_empty() && !attempt.has_succeeded {
+        discount_failed_setup(run, &mut judgements);
+    }
+    let comparison =
+        Comparison { baseline: Baseline(&without_faults), start, faults: &faults, control: control.as_ref() };
 
     let observations: Vec<Observation> = judgements.iter().map(|judgement| judgement.observation).collect();
     let first = |wanted: Observation| observations.iter().position(|observation| *observation == wanted);
@@ -65,6 +84,20 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         cleared.retain(|test| Some(test) != doubtful.witness.as_ref());
     }
     Ok(RequestReport { observations, cleared, ..RequestReport::default() })
+}
+
+/// Withdraws the evidence of a run whose fault has ended the suite before any result. For a saved
+/// case, such an error is the fix: the request is no longer repeated.
+fn discount_failed_setup(run: &mut Examination<'_>, judgements: &mut [Judgement]) {
+    if run.run_control.is_saved_case || judgements.iter().any(|it| it.observation == Observation::Failed) {
+        return;
+    }
+    for judgement in judgements.iter_mut().filter(|it| it.observation == Observation::ErrorReached) {
+        judgement.observation = Observation::Unchecked;
+    }
+    run.outcome.run.coverage.faults_acted = 0;
+    let reason = "writes whose faults end the suite before its first result";
+    run.remark(RemarkClass::Gap, "setup-writes", reason, "move them to `--setup`, and select tests that change data");
 }
 
 /// Returns the faults that select a request, and the request that each has hit.
@@ -113,7 +146,7 @@ fn describe(
     let (failure, is_unclear) = (attempt.failure(test), judgement.observation == Observation::Unclear);
     let occasion = if fault.loses_response { Occasion::LostResponse } else { Occasion::Refusal }(hit.kind.clone());
     let is_indirect = *test != Test::Whole && !fault.tests.contains(test);
-    let cause = SuiteCause { test: test.clone(), occasion, is_indirect };
+    let cause = SuiteCause { test: attempt.titled(test), occasion, is_indirect };
     let mut story = vec![match (has_control, is_unclear) {
         (true, true) if is_indirect => format!("{cause}, and the suite also fails when the request is refused"),
         (true, true) => format!("{cause}, and also when the request is refused"),

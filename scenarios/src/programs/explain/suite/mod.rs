@@ -4,12 +4,15 @@
 //! - `comparison` handles faults at requests, and `recovery` all others.
 //! - `repetition` confirms the failure of a comparison with other seeds.
 //! - `failure` reads a test's result, and its message.
+//! - `flaky` repeats a failed baseline, and `unnamed` identifies the tests of progress marks.
 
 mod baseline;
 mod comparison;
 mod failure;
+mod flaky;
 mod recovery;
 mod repetition;
+mod unnamed;
 
 use std::sync::Arc;
 
@@ -48,7 +51,7 @@ pub(super) fn judge(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     } else if run.setting.plan.faults.iter().any(selects_request) {
         comparison::judge(run, observed)?
     } else {
-        baseline::judge(run, observed)
+        baseline::judge(run, observed)?
     };
     // A race ends the suite early, and its comparison takes the place of the tests.
     if !report.cleared.is_empty() || report.race.as_ref().is_some_and(|race| race.result.has_passed()) {

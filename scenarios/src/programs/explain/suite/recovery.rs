@@ -20,26 +20,29 @@ use crate::runtime::story::extend_lead;
 const MAX_LISTED: usize = 5;
 
 /// Splits the starts of a suite into those before a time and those after it.
-fn split(outcome: &Outcome<AnyService>, observed: &Observed, at: Instant) -> (Vec<Start>, Vec<Start>) {
-    let mut before: Vec<Start> = observed.attempts.iter().map(Attempt::start).collect();
+fn split(outcome: &Outcome<AnyService>, observed: &Observed, at: Instant, titles: &[Test]) -> (Vec<Start>, Vec<Start>) {
+    let mut before: Vec<Start> = observed.attempts.iter().map(|attempt| attempt.start_by_titles(titles)).collect();
     let count = outcome.run.history.iter().filter(|start| start.invoked.at < at).count();
     let after = before.split_off(count.min(before.len()));
     (before, after)
 }
 
-fn starts_since(control: &Outcome<AnyService>, at: Instant) -> Vec<Start> {
-    Observed::of(&control.diagnosis).map_or_else(Vec::new, |observed| split(control, observed, at).1)
+fn starts_since(control: &Outcome<AnyService>, at: Instant, titles: &[Test]) -> Vec<Start> {
+    Observed::of(&control.diagnosis).map_or_else(Vec::new, |observed| split(control, observed, at, titles).1)
 }
 
 pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {
     let Some(heal) = run.setting.plan.heal.map(|heal| heal.at) else { return Ok(RequestReport::default()) };
-    let (load, checks) = split(run.outcome, observed, heal);
+    let titles = &Vec::from_iter(observed.attempts.iter().flat_map(Attempt::titles));
+    let (load, checks) = split(run.outcome, observed, heal, titles);
     let mut recovery = Recovery::new(load, checks);
     let Recovered { passed, unrepeatable, finding, .. } = loop {
         let starts = match recovery.step() {
-            Step::Run(Control::Baseline) => Vec::from_iter(run.suite_baseline()?.map(|(start, _)| start)),
-            Step::Run(Control::Repeated) => run.repeated_starts()?,
-            Step::Run(Control::Restarted) => run.starts_after_restart(observed, heal)?,
+            Step::Run(Control::Baseline) => {
+                Vec::from_iter(run.suite_baseline()?.map(|(calm, _)| calm.start_by_titles(titles)))
+            }
+            Step::Run(Control::Repeated) => run.repeated_starts(titles)?,
+            Step::Run(Control::Restarted) => run.starts_after_restart(observed, heal, titles)?,
             Step::Done(recovered) => break recovered,
         };
         recovery.record(starts);
@@ -52,7 +55,8 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     let Some((test, reason)) = finding else {
         return Ok(RequestReport { cleared: passed, ..RequestReport::default() });
     };
-    let mut finding = describe(observed.attempts.last().expect("the test has failed in it"), test, reason);
+    let attempt = observed.attempts.last().expect("the test has failed in it").by_titles(titles);
+    let mut finding = describe(&attempt, test, reason);
     extend_lead(&mut finding.story, observed.errors.last());
     run.report_finding(finding);
     Ok(RequestReport::default())
@@ -76,14 +80,19 @@ fn describe(last: &Attempt, test: Test, reason: Reason) -> Finding {
 }
 
 impl Examination<'_> {
-    fn repeated_starts(&mut self) -> Result<Vec<Start>, Cancelled> {
+    fn repeated_starts(&mut self, titles: &[Test]) -> Result<Vec<Start>, Cancelled> {
         let args = self.args_with(SUITE_AS_LOAD, Value::Flag(true));
-        Ok(starts_since(&self.execute(self.without_faults(), args)?, Instant::ZERO))
+        Ok(starts_since(&self.execute(self.without_faults(), args)?, Instant::ZERO, titles))
     }
 
     /// Restarts the application's services at the heal, and returns the starts after that.
-    fn starts_after_restart(&mut self, observed: &Observed, heal: Instant) -> Result<Vec<Start>, Cancelled> {
+    fn starts_after_restart(
+        &mut self,
+        observed: &Observed,
+        heal: Instant,
+        titles: &[Test],
+    ) -> Result<Vec<Start>, Cancelled> {
         let Some(plan) = self.with_restart(observed, heal) else { return Ok(Vec::new()) };
-        Ok(starts_since(&self.execute(plan, self.args())?, heal))
+        Ok(starts_since(&self.execute(plan, self.args())?, heal, titles))
     }
 }

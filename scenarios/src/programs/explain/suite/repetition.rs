@@ -3,14 +3,14 @@
 use shaketable_reports::counted;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::protocol::internal::{RemarkClass, RequestSelector};
+use shaketable_sim::protocol::internal::RequestSelector;
 use shaketable_sim::rng::Seed;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::{Baseline, Repeat, Repeated, Repetition, Start, Status, Test};
 use shaketable_verdicts::trials::Observation;
 
 use crate::programs::explain::controls::Examination;
-use crate::programs::machine::suite::Observed;
+use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::{Hit, RequestLog};
 use crate::programs::spec::test_commands::selection::with_only_test;
 use crate::registry::{AnyService, Outcome};
@@ -23,6 +23,8 @@ pub(super) struct Candidate<'a> {
     pub(super) baseline: Baseline<'a>,
     /// The failed test.
     pub(super) witness: &'a Test,
+    /// The same by its title, if it has one.
+    pub(super) title: &'a Test,
     /// The test that has made the request.
     pub(super) caller: &'a Test,
     pub(super) hit: &'a Hit,
@@ -31,9 +33,9 @@ pub(super) struct Candidate<'a> {
 }
 
 /// Returns `None` if the run has ended before its suite.
-fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Start, RequestLog)> {
+fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Attempt, RequestLog)> {
     let observed = Observed::of(&outcome.diagnosis)?;
-    Some((observed.attempts.first()?.start(), observed.requests.clone()))
+    Some((observed.attempts.first()?.clone(), observed.requests.clone()))
 }
 
 /// Returns the number of the last write of a kind, or 0.
@@ -43,7 +45,7 @@ fn last_nth<'a>(writes: impl Iterator<Item = &'a RequestSite>, kind: &str) -> u6
 
 /// Returns what the failure of a candidate means.
 pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Result<Observation, Cancelled> {
-    let Candidate { baseline, witness, .. } = candidate;
+    let Candidate { baseline, witness, title, .. } = candidate;
     // Seeds that differ only in their low bits share their start-up.
     let own = run.setting.seed.0;
     let seed = |round: u64| Seed(own ^ round);
@@ -55,22 +57,22 @@ pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Res
         match repetition.step() {
             Step::Run(Repeat { round, with_fault: false, is_alone }) => {
                 calm = suite_of(&run.execute_seed(run.baseline_plan(), args(is_alone), seed(round))?);
-                let fails = |start| baseline.status(&baseline.counterpart(witness, start), start) == Status::Failed;
-                repetition.record(calm.as_ref().is_some_and(|(start, _)| fails(start)));
+                let fails = |other: &Attempt| candidate.has_failed(&other.start(), baseline, other);
+                repetition.record(calm.as_ref().is_some_and(|(other, _)| fails(other)));
             }
             Step::Run(Repeat { round, with_fault: true, is_alone }) => repetition.record(match &calm {
-                Some((start, requests)) => candidate.fails_again(run, args(is_alone), seed(round), start, requests)?,
+                Some((other, requests)) => {
+                    candidate.fails_again(run, args(is_alone), seed(round), &other.start(), requests)?
+                }
                 None => false,
             }),
             Step::Done(Repeated::Confirmed) => return Ok(Observation::Failed),
             Step::Done(Repeated::Flaky(round)) => {
-                let reason = format!("{} is flaky: it fails without faults in seed {}", subject(witness), seed(round));
-                let remedy = format!("`trace` with `--seed {}` shows its output", seed(round));
-                run.remark(RemarkClass::Gap, "flaky-test", &reason, &remedy);
+                run.report_flaky(title, seed(round));
                 return Ok(Observation::Flaky);
             }
             Step::Done(Repeated::Unconfirmed { failures, seeds }) => {
-                let (test, seeds) = (subject(witness), counted(seeds, "other seed"));
+                let (test, seeds) = (subject(title), counted(seeds, "other seed"));
                 let why = format!("{test} fails after a lost response, but only in {failures} of {seeds}");
                 run.withdraw_pass(format!("{why}; it is flaky, or shows a rare race"), None);
                 return Ok(Observation::Undecided);
@@ -96,9 +98,50 @@ impl Candidate<'_> {
     ) -> Result<bool, Cancelled> {
         let mut plan = run.with_injected_faults();
         let of_test = plan.faults.get_mut(self.hit.fault).filter(|fault| fault.args.get("after-test").is_some());
-        of_test.into_iter().for_each(|fault| self.aim(fault, calm, requests, args != *run.setting.args));
-        let (outcome, witness) = (run.execute_seed(plan, args, seed)?, self.baseline.counterpart(self.witness, calm));
-        Ok(suite_of(&outcome).is_some_and(|(start, _)| Baseline(calm).status(&witness, &start) == Status::Failed))
+        if let Some(fault) = of_test {
+            let mut alike = self.at_similar_writes(fault, requests);
+            match alike.pop() {
+                Some(last) => *fault = last,
+                None => self.aim(fault, calm, requests, args != *run.setting.args),
+            }
+            plan.faults.append(&mut alike);
+        }
+        let outcome = run.execute_seed(plan, args, seed)?;
+        Ok(suite_of(&outcome).is_some_and(|(other, _)| self.has_failed(calm, Baseline(calm), &other)))
+    }
+
+    /// Returns whether the test has failed in another seed. `calm` is that seed without faults.
+    fn has_failed(self, calm: &Start, baseline: Baseline<'_>, other: &Attempt) -> bool {
+        if self.title != self.witness {
+            return other.titles().contains(self.title);
+        }
+        let start = other.start();
+        if self.witness.is_unnamed() {
+            // Neither a title nor the position identifies it, so any further failure counts.
+            return start.with_status(Status::Passed).len() < baseline.0.with_status(Status::Passed).len();
+        }
+        baseline.status(&self.baseline.counterpart(self.witness, calm), &start) == Status::Failed
+    }
+
+    /// For an unnamed caller, returns a fault for each test of another seed that may be that one:
+    /// those with the same write, or else with one of its kind at the same place.
+    fn at_similar_writes(self, fault: &PlannedFault, requests: &RequestLog) -> Vec<PlannedFault> {
+        let Hit { route, kind, exchange, .. } = self.hit;
+        let nth = RequestSelector::of(&fault.args).map_or(1, |selector| selector.nth);
+        let writes = requests.writes.iter().map(|(site, _)| site).zip(&requests.contents);
+        let similar = Vec::from_iter(writes.filter(|(RequestSite { shape, .. }, _)| {
+            self.caller.is_unnamed()
+                && (shape.caller, shape.server, &shape.kind) == (route.0.index(), route.1.index(), kind)
+        }));
+        let likeness = |(site, content): &(&RequestSite, &u64)| (**content == exchange.content, site.nth == nth);
+        let best = similar.iter().map(likeness).max().filter(|best| *best != (false, false));
+        let aimed = |(site, _): &(&RequestSite, _)| {
+            let mut fault = fault.clone();
+            fault.args.set("nth", Value::Count(site.nth));
+            fault.args.set("after-test", Value::Text(site.after_test.clone().unwrap_or_default()));
+            fault
+        };
+        similar.iter().filter(|write| Some(likeness(write)) == best).map(aimed).collect()
     }
 
     /// Makes a fault select the same write in another seed. That seed may run the tests in another

@@ -52,8 +52,11 @@ impl Config {
             // Other commands have worked without it in earlier releases.
             is_optional: self.program.suite().is_none(),
             is_as_on_host: self.program.has_project_as_on_host(),
+            works_in_place: self.program.has_suite_with(Feature::ProjectInPlace),
             home: self.program.paths.mentioned_home(),
         });
+        hardware.container.follows_progress =
+            self.is_client(machine) && self.program.has_suite_with(Feature::ProgressMarks);
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
         hardware.container.process.starts_fresh = self.program.model.has(Feature::FreshContainers)

@@ -60,6 +60,7 @@ impl Guest {
                     io.actions.push(Action::Reached(Milestone { name: BETWEEN_READINGS, doc: "" }))
                 }
                 Output::Entered(function) => io.actions.push(Action::Program(ProgramEvent::Entered(function))),
+                Output::JobText { .. } => self.follow_suite(&output),
                 Output::JobLine(job, _) | Output::JobExit(job, _) if self.tests.owns(job) => {
                     if self.host.machine.borrow().has_disk_error() {
                         self.tests.on_disk_error();

@@ -11,12 +11,12 @@ impl Guest {
     /// Notes that a test command has started, in case it is the suite.
     pub(in crate::programs) fn begin_suite(&self) {
         if let Some(tests) = self.config.program.tests.as_ref().filter(|_| self.tests.suite().is_some()) {
-            self.cluster.suite.borrow_mut().begin(self.now, tests.within);
+            self.cluster.suite.borrow_mut().begin(&self.config.program, self.now, tests.within);
             self.cluster.faults.borrow_mut().requests.on_test_boundary("");
         }
     }
 
-    /// Reads a line or the exit of a test command.
+    /// Reads the output or the exit of a test command.
     pub(super) fn follow_suite(&self, output: &Output) {
         let mut suite = self.cluster.suite.borrow_mut();
         match output {
@@ -24,6 +24,11 @@ impl Guest {
                 let mut line = line.clone();
                 mask_name(&self.config.program, &mut line);
                 if let Some(test) = suite.on_line(&line, self.now) {
+                    self.cluster.faults.borrow_mut().requests.on_test_boundary(test);
+                }
+            }
+            Output::JobText { job, text, starts_line } if self.tests.suite() == Some(*job) => {
+                if let Some(test) = suite.on_text(text, *starts_line, self.now) {
                     self.cluster.faults.borrow_mut().requests.on_test_boundary(test);
                 }
             }

@@ -9,6 +9,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::diagnosis::errors::ServiceErrors;
 use super::races::{Obstacle, Recording, Trial};
 use super::traffic::RequestLog;
+use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, LONG_WITHIN};
 use crate::registry::Diagnosis;
 use runners::Reader;
@@ -63,15 +64,24 @@ pub(super) struct SuiteLog {
 }
 
 impl SuiteLog {
-    pub(super) fn begin(&mut self, now: Instant, within: Option<Span>) {
+    pub(super) fn begin(&mut self, program: &Program, now: Instant, within: Option<Span>) {
         let deadline = now + within.unwrap_or(LONG_WITHIN);
-        self.running = Some(Running { reader: Reader::default(), start: now, within, deadline, expiry: None });
+        self.running = Some(Running { reader: Reader::new(program), start: now, within, deadline, expiry: None });
     }
 
     /// Returns the name of the test whose result the line reports.
     pub(super) fn on_line(&mut self, line: &str, now: Instant) -> Option<&str> {
+        self.read(now, |reader, after| reader.read(line, after))
+    }
+
+    /// The same for a part of a line.
+    pub(super) fn on_text(&mut self, text: &str, starts_line: bool, now: Instant) -> Option<&str> {
+        self.read(now, |reader, after| reader.read_part(text, starts_line, after))
+    }
+
+    fn read(&mut self, now: Instant, read: impl FnOnce(&mut Reader, Span) -> Option<&str>) -> Option<&str> {
         let running = self.running.as_mut()?;
-        let test = running.reader.read(line, now.since(running.start))?;
+        let test = read(&mut running.reader, now.since(running.start))?;
         if running.within.is_none() {
             running.deadline = now + DEFAULT_WITHIN;
         }

@@ -51,6 +51,8 @@ pub(in crate::programs) struct Hit {
 pub(in crate::programs) struct RequestLog {
     /// In the order of their responses. Without a suite, only the first of each shape is kept.
     pub(in crate::programs) writes: Vec<(RequestSite, Effect)>,
+    /// The digest of the content of each write.
+    pub(in crate::programs) contents: Vec<u64>,
     /// The number of writes beyond [`MAX_WRITES`].
     pub(in crate::programs) omitted: u64,
     /// The number of writes before the first rollback that has discarded one.
@@ -127,6 +129,7 @@ impl RequestLog {
             let shape = RequestShape { caller: route.0.index(), server: route.1.index(), kind, detail };
             if after_test.is_some() || self.shapes.insert(shape.clone()) {
                 self.contexts.insert(context);
+                self.contents.push(class.content);
                 self.writes.push((RequestSite { shape, after_test, nth, is_migration: false }, class.effect));
             }
         }

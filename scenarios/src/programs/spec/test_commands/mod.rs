@@ -148,7 +148,11 @@ pub(in crate::programs) struct Tests {
 
 impl Program {
     pub(in crate::programs) fn has_project_as_on_host(&self) -> bool {
-        self.suite().is_some() && self.model.has(Feature::ProjectAsOnHost)
+        self.has_suite_with(Feature::ProjectAsOnHost)
+    }
+
+    pub(in crate::programs) fn has_suite_with(&self, feature: Feature) -> bool {
+        self.suite().is_some() && self.model.has(feature)
     }
 }
 

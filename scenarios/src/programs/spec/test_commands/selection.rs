@@ -67,7 +67,7 @@ pub(in crate::programs) fn stated_arguments(args: &Args) -> Option<Vec<String>> 
 /// Returns the values of `[program]` with which a test runs alone, if its runner can select it.
 pub(in crate::programs) fn with_only_test(args: &Args, test: &Test) -> Option<Args> {
     let (mut args, mut table) = (args.clone(), args.table("test").clone());
-    table.set(ONLY.name, Value::Text(test.printed_name()?.to_owned()));
+    table.set(ONLY.name, Value::Text(test.printed_name().filter(|_| !test.is_unnamed())?.to_owned()));
     args.set("test", Value::Table(table));
     stated_arguments(&args).map(|_| args)
 }

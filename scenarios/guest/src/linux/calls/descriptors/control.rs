@@ -6,6 +6,7 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::sigio::supports_async;
+use super::terminals::describe_terminal;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Fd, OK, Outcome, Pointer, Reply, count, fail};
 use crate::model::abi::{EBADF, EINVAL, ENOTTY};
@@ -123,6 +124,9 @@ impl Kernel {
             }
             (RNDGETENTCNT, Some(file)) if matches!(file.kind, Kind::Random) => store(call, argument, ENTROPY),
             (_, Some(file)) if file.is_socket() => self.socket_ioctl(call, &file, request, argument),
+            (request, Some(file)) if self.looks_like_terminal(call, &file) => {
+                describe_terminal(call, request, argument)
+            }
             (_, Some(file)) => {
                 let end = file.device().ok_or(ENOTTY)?;
                 call.free = false;

@@ -2,6 +2,7 @@
 //! host's kernel keeps their settings and sessions. Their data is simulated, because the host
 //! delivers it asynchronously.
 
+use std::fs;
 use std::rc::Rc;
 
 use nix::libc;
@@ -9,7 +10,7 @@ use syscalls::Sysno;
 
 use crate::Error;
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::state::call::{Call, Failure, Fd, Outcome, Reply, fail};
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Reply, fail};
 use crate::linux::state::descriptors::Terminals;
 use crate::linux::tracing::memory::i32_at;
 use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
@@ -17,7 +18,36 @@ use crate::model::abi::{EINVAL, ENOTTY};
 use crate::model::device::terminal::{TERMIOS_SIZE, Terminal, TerminalEnd};
 use crate::model::file::{File, Kind};
 
+/// Answers the queries behind `isatty`, as a new pseudo-terminal of 24 rows and 80 columns does.
+pub(super) fn describe_terminal(call: &Call, request: libc::Ioctl, argument: u64) -> Reply {
+    // `tty_std_termios` of Linux, as a `struct termios2`.
+    const FLAGS: [u32; 4] = [0x500, 0x5, 0xbf, 0x8a3b];
+    const CHARACTERS: [u8; 20] = [0, 3, 28, 127, 21, 4, 0, 1, 0, 17, 19, 26, 0, 18, 15, 23, 22, 0, 0, 0];
+    const SPEED: [u8; 4] = 38_400_u32.to_le_bytes();
+    let settings = [FLAGS.map(u32::to_le_bytes).as_flattened(), &CHARACTERS, &SPEED, &SPEED].concat();
+    let size = [24, 80, 0, 0].map(u16::to_le_bytes);
+    let answer = match request {
+        libc::TCGETS => &settings[..TERMIOS_SIZE],
+        libc::TCGETS2 => &settings,
+        libc::TIOCGWINSZ => size.as_flattened(),
+        _ => return fail(ENOTTY),
+    };
+    call.memory.write(argument, answer)?;
+    OK
+}
+
 impl Kernel {
+    /// Returns whether a file is the output of a followed job, and the caller is Ruby.
+    ///
+    /// Ruby buffers a pipe, and has no variable that prevents it. Other programs must see the pipe:
+    /// on a terminal, they would start pagers and interactive reporters.
+    pub(super) fn looks_like_terminal(&self, call: &Call, file: &File) -> bool {
+        let executable = || fs::read_link(format!("/proc/{}/exe", self.processes[&call.process].host));
+        self.jobs.values().any(|job| job.console.is_followed_output(file))
+            && executable()
+                .is_ok_and(|path| path.file_name().unwrap_or_default().as_encoded_bytes().starts_with(b"ruby"))
+    }
+
     /// Opens a terminal, if the path names one.
     pub(super) fn open_terminal(&mut self, call: &Call, path: &[u8], flags: i32) -> Option<Reply> {
         let name = path.strip_prefix(b"/dev/")?;

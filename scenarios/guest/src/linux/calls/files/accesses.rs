@@ -15,7 +15,9 @@ use crate::{Access, AccessKind, HOST_COMMANDS, Output, SCENARIO};
 impl Kernel {
     /// Returns whether a path is in the scenario's directory or in a read-only bind mount.
     pub(super) fn is_in_project(&self, path: &Path) -> bool {
-        path.starts_with(SCENARIO) || self.root.binds.iter().any(|bind| path.starts_with(bind))
+        path.starts_with(SCENARIO)
+            || self.config.project_in_place().is_some_and(|project| path.starts_with(project))
+            || self.root.binds.iter().any(|bind| path.starts_with(bind))
     }
 
     fn is_of_host(&self, file: &Handle) -> bool {

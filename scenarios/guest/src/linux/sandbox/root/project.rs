@@ -23,6 +23,21 @@ fn is_private_root(path: &Path) -> bool {
     PRIVATE.iter().chain(&["", "var/tmp"]).any(|name| path == Path::new("/").join(name))
 }
 
+impl Config {
+    /// Returns the project's path on the host, if programs work there.
+    pub(in crate::linux) fn project_in_place(&self) -> Option<&Path> {
+        let project = self.container.project.as_ref().filter(|_| self.container.image.is_none())?;
+        (project.works_in_place && !is_private_root(&project.directory)).then_some(&*project.directory)
+    }
+
+    /// Returns the path of the working directory. Build caches contain it.
+    pub(in crate::linux) fn start_directory(&self) -> String {
+        let below = Path::new(&self.working_directory).strip_prefix(SCENARIO).ok();
+        let own = self.project_in_place().zip(below).map(|(project, below)| project.join(below).into_os_string());
+        own.and_then(|path| path.into_string().ok()).unwrap_or_else(|| self.working_directory.clone())
+    }
+}
+
 impl Project {
     /// Returns whether the lower layer has an entry of [`Config::mounts`]. It lacks the targets of
     /// symbolic links, but a suite keeps those that stay within its project.

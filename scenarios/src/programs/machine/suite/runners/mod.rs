@@ -1,16 +1,23 @@
-//! Tells tests apart by the verbose output of their runner.
+//! Tells tests apart by the output of their runner.
 //!
 //! It knows pytest, unittest, `go test`, TAP, Jest, Vitest and `cargo test`. A runner is not
 //! detected: every line is compared with the forms of all of them, so a script can run several.
+//! `marks` reads the runners that print one character for each test.
+
+mod marks;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
+use shaketable_guest::SCENARIO;
 use shaketable_sim::time::Span;
 use shaketable_verdicts::suite::Status;
 
+use crate::programs::spec::execution_model::Feature;
+use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
+use marks::Marks;
 
 /// The most lines of one failure that are kept, from its start and from its end. Some runners begin
 /// with the message, and others end with it.
@@ -24,6 +31,10 @@ const MAX_TESTS: usize = 50_000;
 pub(in crate::programs) struct TestResult {
     /// Unique within one start of the suite.
     pub(in crate::programs) name: String,
+    /// For a failed progress mark: the name in the runner's report on that failure.
+    pub(in crate::programs) title: Option<String>,
+    /// Whether it is a mark that no runner has claimed. A script that waits prints dots too.
+    pub(in crate::programs) is_doubtful: bool,
     pub(in crate::programs) status: Status,
     /// The time since the start of the suite.
     pub(in crate::programs) after: Span,
@@ -140,9 +151,27 @@ pub(super) struct Reader {
     has_request: bool,
     /// Whether Node.js has begun to list its failed tests again.
     is_repeating: bool,
+    reads_marks: bool,
+    marks: Marks,
+    /// The project's own path, with a final slash. Names must be the same in every clone.
+    project: Option<String>,
 }
 
 impl Reader {
+    pub(super) fn new(program: &Program) -> Reader {
+        let is_on_host = program.client.as_ref().is_some_and(|tests| tests.container.image.is_none());
+        let is_in_place = is_on_host && program.model.has(Feature::ProjectInPlace);
+        Reader {
+            reads_marks: program.model.has(Feature::ProgressMarks),
+            project: is_in_place.then(|| format!("{}/", program.paths.top().display())),
+            ..Reader::default()
+        }
+    }
+
+    fn portable(&self, name: &str) -> String {
+        self.project.as_ref().map_or_else(|| name.to_owned(), |path| name.replace(path, &format!("{SCENARIO}/")))
+    }
+
     pub(super) fn note_request(&mut self) {
         self.has_request = true;
     }
@@ -158,8 +187,9 @@ impl Reader {
         self.is_repeating |= line == "✖ failing tests:";
         let Some((name, status)) = self.result(&line) else {
             self.add_to_sections(&line);
-            return None;
+            return if self.reads_marks { self.read_beside_marks(&line, after) } else { None };
         };
+        self.marks.on_named_result();
         self.started = None;
         self.destination = match status {
             Status::Failed if self.is_repeating || self.sections.contains_key(&name) => {
@@ -194,10 +224,24 @@ impl Reader {
         let count = self.occurrences.entry(printed.clone()).or_default();
         *count += 1;
         let name = if *count == 1 { printed.clone() } else { format!("{printed} ({count})") };
+        let name = self.portable(&name);
         let follows_request = std::mem::take(&mut self.has_request);
         self.tail.clear();
         self.printed.push(printed);
-        Some(&self.results.push_mut(TestResult { name, status, after, details: Vec::new(), follows_request }).name)
+        Some(
+            &self
+                .results
+                .push_mut(TestResult {
+                    name,
+                    title: None,
+                    is_doubtful: false,
+                    status,
+                    after,
+                    details: Vec::new(),
+                    follows_request,
+                })
+                .name,
+        )
     }
 
     fn add_to_sections(&mut self, line: &str) {
@@ -219,6 +263,7 @@ impl Reader {
 
     /// Returns the results, and the output after the last one.
     pub(super) fn finish(mut self) -> (Vec<TestResult>, Vec<String>) {
+        self.end_runner(None);
         let failed = self.results.iter_mut().zip(&self.printed).filter(|(result, _)| result.status == Status::Failed);
         for (result, printed) in failed {
             // A heading may have more parts of the name than the result, or fewer.

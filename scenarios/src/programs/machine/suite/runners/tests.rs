@@ -9,9 +9,15 @@ fn sample(name: &str) -> Vec<TestResult> {
     results(&std::fs::read_to_string(file).expect("the sample exists"))
 }
 
+/// `¦` marks the end of a write within a line.
 fn results(output: &str) -> Vec<TestResult> {
-    let mut reader = Reader::default();
-    output.lines().for_each(|line| _ = reader.read(line, Span::ZERO));
+    let mut reader = Reader { reads_marks: true, ..Reader::default() };
+    for line in output.lines() {
+        for (index, part) in line.split('¦').enumerate().filter(|_| line.contains('¦')) {
+            reader.read_part(part, index == 0, Span::ZERO);
+        }
+        reader.read(&line.replace('¦', ""), Span::ZERO);
+    }
     reader.finish().0
 }
 
@@ -56,7 +62,7 @@ fn the_cause_of_an_exception_is_a_part_of_its_failure() {
 
 #[test]
 fn a_quiet_runner_has_no_results() {
-    for runner in ["pytest", "pytest-logs", "junit4", "junit5", "rspec"] {
+    for runner in ["pytest", "pytest-logs", "junit4", "junit5"] {
         assert_eq!(statuses(&sample(runner)), "", "{runner}");
     }
 }
@@ -66,4 +72,51 @@ fn a_name_is_unique_unless_its_teardown_has_failed() {
     let read = results("ok 1 - a\nok 2 - a\nt.py::b PASSED [ 50%]\nt.py::b ERROR [ 50%]\nt.py::c[a b] output\nPASSED");
     let names: Vec<&str> = read.iter().map(|result| result.name.as_str()).collect();
     assert_eq!((names, statuses(&read).as_str()), (vec!["a", "a (2)", "t.py::b", "t.py::c[a b]"], "PPFP"));
+}
+
+#[test]
+fn progress_marks_are_results_and_failures_have_their_reports() {
+    for (runner, failed) in [
+        ("minitest", "ShopTest#test_b_order"),
+        ("minitest-verbose", "ShopTest#test_b_order"),
+        ("rspec", "shop order"),
+        ("phpunit", "ShopTest::testOrder"),
+        ("unittest", "test_b_order (test_shop.Shop.test_b_order)"),
+    ] {
+        let results = sample(&format!("../marks/{runner}"));
+        assert_eq!(statuses(&results), "PFSF", "{runner}");
+        assert_eq!(results[1].title.as_ref().unwrap_or(&results[1].name), failed);
+        for (result, expected) in [(&results[1], "charged twice"), (&results[3], "reset by peer")] {
+            let details: Vec<&str> = result.details.iter().map(String::as_str).collect();
+            assert!(message::of_report(&details).is_some_and(|it| it.contains(expected)), "{runner}: {details:?}");
+        }
+        assert!(results[1].details.iter().all(|line| !line.contains("reset")), "{runner}");
+    }
+}
+
+#[test]
+fn whole_rows_of_marks_count_only_if_the_totals_agree() {
+    assert_eq!(statuses(&sample("rspec")), "PF");
+    assert_eq!(statuses(&results("..  2 / 3 ( 66%)\nS   3 / 3 (100%)\nTests: 3, Assertions: 2")), "PPS");
+    assert_eq!(statuses(&results("...\n2 examples, 0 failures")), "");
+}
+
+#[test]
+fn other_dots_and_letters_are_no_marks() {
+    for (output, expected) in [
+        ("waiting¦.¦.¦", ""),
+        ("JUnit version 4.13.2\n.¦E¦", ""),
+        (".¦SEND¦\nFinished\n...\n\x1b[31mF\x1b[0m¦", "PF"),
+        ("# Running:\nok 1 - a\n.¦", "P"),
+        ("=== RUN   TestA\n.¦\n--- PASS: TestA", "P"),
+        ("test_a.py ¦.¦s¦ [100%]", "PS"),
+    ] {
+        assert_eq!(statuses(&results(output)), expected, "{output}");
+    }
+}
+
+#[test]
+fn a_name_is_the_same_in_every_clone() {
+    let mut reader = Reader { project: Some("/src/shop/".to_owned()), ..Reader::default() };
+    assert_eq!(reader.read("ok 1 - /src/shop/a.js", Span::ZERO), Some("/scenario/a.js"));
 }

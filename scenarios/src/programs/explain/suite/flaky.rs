@@ -1,0 +1,48 @@
+//! Finds and reports the tests whose result varies between seeds without any fault.
+
+use shaketable_reports::command;
+use shaketable_sim::protocol::internal::RemarkClass;
+use shaketable_sim::rng::Seed;
+use shaketable_verdicts::suite::{Status, Test};
+
+use crate::output::shell::quoted;
+use crate::programs::explain::controls::Examination;
+use crate::programs::machine::suite::{Attempt, Observed};
+use crate::runtime::Cancelled;
+use crate::runtime::requests::subject;
+
+/// The seeds that repeat a failed run without faults. The confirmation of a finding uses the same.
+const OTHER_SEEDS: u64 = 3;
+
+impl Examination<'_> {
+    /// Returns the tests that fail in this run without faults, and pass with another seed.
+    pub(super) fn flaky_tests(&mut self, attempt: &Attempt) -> Result<Vec<Test>, Cancelled> {
+        let (start, titles, mut flaky) = (attempt.start(), attempt.titles(), Vec::new());
+        let mut failed = Vec::from_iter(start.with_status(Status::Failed).iter().map(|test| attempt.titled(test)));
+        failed.retain(|test| !test.is_unnamed());
+        failed.extend(start.has_unreported_failure().then_some(Test::Whole));
+        // A case is only about its own test, and a suite that hangs is too expensive to repeat.
+        let rounds = if self.run_control.is_saved_case || attempt.expiry.is_some() { 0 } else { OTHER_SEEDS };
+        for round in 1..=rounds {
+            if failed.is_empty() {
+                break;
+            }
+            let other = self.execute_seed(self.baseline_plan(), self.args(), Seed(self.setting.seed.0 ^ round))?;
+            let other = Observed::of(&other.diagnosis).and_then(|observed| observed.attempts.first());
+            let passing = other.map_or_else(Vec::new, |other| other.start_by_titles(&titles).passing());
+            flaky.extend(failed.extract_if(.., |test| passing.contains(test)));
+        }
+        Ok(flaky)
+    }
+
+    /// Returns the statement that a test is flaky, and how to see its failure.
+    pub(super) fn describe_flaky(&self, test: &Test, seed: Seed) -> (String, String) {
+        let trace = command(&format!("trace {} --seed {seed} --full", quoted(&self.program.file)));
+        (format!("{} is flaky: it fails without faults in seed {seed}", subject(test)), format!("`{trace}` replays it"))
+    }
+
+    pub(super) fn report_flaky(&mut self, test: &Test, seed: Seed) {
+        let (reason, remedy) = self.describe_flaky(test, seed);
+        self.remark(RemarkClass::Gap, "flaky-test", &reason, &remedy);
+    }
+}

@@ -1,0 +1,87 @@
+//! Each pattern creates its own situation, which a similar pattern does not.
+//!
+//! These are the patterns whose mistakes in `patterns.rs` other faults expose too.
+
+use super::patterns::System;
+use super::project::Project;
+use super::suites::hunt;
+
+/// A pattern, its situation in `situations.c`, and a similar pattern.
+type Case = (&'static str, &'static str, &'static str);
+
+const CASES: [Case; 19] = [
+    ("pause", "pause", "partition"),
+    ("pauses", "third-pause", "pause"),
+    ("partition", "packet-loss", "held link"),
+    ("isolation", "long-packet-loss", "partition"),
+    ("held link", "held-response", "partition"),
+    ("held links", "held-request", "held link"),
+    ("slow link", "steady-delay", "held links"),
+    ("slow links", "long-steady-delay", "held links"),
+    ("slow disk", "stalled-sync", "slow link"),
+    ("dropped connections", "late-reset", "restart"),
+    ("lost responses", "third-repeat", "lost response"),
+    ("failed lookups", "lookup-timeout", "failed lookup"),
+    ("power losses", "third-power-loss", "restarts"),
+    ("audits", "joint-power-loss", "restart of all"),
+    ("restart of all", "joint-restart", "staggered restart"),
+    ("staggered restart", "late-return", "restart of all"),
+    ("restart of the others", "survivor", "restart of all"),
+    ("steps between clock readings", "backward-step", "forward steps between clock readings"),
+    ("forward steps between clock readings", "rare-forward-step", "steps between clock readings"),
+];
+
+fn scenario(situation: &str) -> String {
+    format!(
+        "protocol = 'program'\nduration = '8s'\n[swarm]\nwithout = 'crash-sites'\n[program]\nlog.never.bug = 'BUG'
+discovery.enabled = false\nsync-startup = false\ntest.after = 'sleep 6'
+groups.db = {{ role = 'service', command = './situations db {situation}' }}
+groups.worker = {{ role = 'service', command = './situations worker {situation}', depends-on.db = 'started' }}\n"
+    )
+}
+
+fn assert_only_in(name: &str, cases: &[Case]) {
+    let system = System::new(Project::new("situations", name), scenario);
+    let target = |pattern| if ["audits", "restart of all"].contains(&pattern) { "all" } else { "db" };
+    let results = cases.iter().map(|&(own, situation, similar)| {
+        (own, [own, similar].map(|pattern| system.result((pattern, target(pattern)), situation, 0)))
+    });
+    let wrong = Vec::from_iter(results.filter(|(_, results)| *results != ["failed", "tolerated"]));
+    assert!(wrong.is_empty(), "{wrong:?}");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn each_pattern_creates_its_situation() {
+    assert_only_in("all", &CASES);
+}
+
+#[test]
+fn a_half_open_connection_has_an_acknowledged_request() {
+    assert_only_in("half-open", &[("half-open connections", "silent-peer", "power losses")]);
+}
+
+#[test]
+fn callers_meet_an_outage_after_a_step_of_the_clock() {
+    let [earlier, later] = ["restart with an earlier clock", "restart with a later clock"];
+    assert_only_in("clock", &[(earlier, "outage-in-the-past", later), (later, "outage-in-the-future", earlier)]);
+}
+
+/// The worker uses only the second of three replicas.
+const SPARES: &str = "protocol = 'program'\nduration = '4s'\n[program]\ndiscovery.enabled = false
+test = { during = 'sleep 2', after = 'true' }\ngroups.store = { role = 'service', nodes = 3, command = './ledger db' }
+groups.worker = { role = 'service', command = './ledger worker', depends-on.store = 'started', extra-hosts = ['db=10.0.0.2'] }\n";
+
+#[test]
+fn outages_avoid_idle_spares_and_a_gap_names_expendable() {
+    let project = Project::new("ledger", "spares");
+    for (key, has_gap) in [("", true), ("expendable = ['store']", false)] {
+        let hunted = hunt(&project, &format!("{SPARES}{key}"), "--from=0 --runs=1", 0);
+        let patterns = hunted["scenarios"][0]["patterns"].as_array().expect("a list");
+        let target =
+            |name: &str| patterns.iter().find(|one| one["name"] == name).and_then(|one| one["target"].as_str());
+        assert_eq!(["restart", "short outage", "outage under load"].map(target), [Some("store-2"); 3]);
+        assert_eq!(target("permanent loss"), (!has_gap).then_some("store-2"));
+        assert_eq!(hunted.to_string().contains("untested-failover"), has_gap);
+    }
+}
