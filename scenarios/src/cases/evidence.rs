@@ -135,7 +135,7 @@ impl Variations<'_> {
         let has_missed_aim = variation.needs_aims() && run.applied.len() < self.case.plan.faults.len();
         let is_cleared = |cause: SuiteCause| {
             // A run without its fault is a baseline.
-            report.is_some_and(|report| report.baseline.is_none() && report.cleared.contains(&cause.test))
+            report.is_some_and(|report| report.baseline.is_none() && report.clears(&cause.test))
         };
         let evidence = Evidence {
             fault_acted: is_on_target && !has_missed_aim && self.have_faults_acted(run),

@@ -103,9 +103,10 @@ impl Variations<'_> {
         let Some(start) = baseline else {
             return Ok(Lookup { missing: Some(Doubt::MissingTest), ..Lookup::default() });
         };
-        let has_names = !start.with_status(Status::Passed).is_empty();
+        let has_names = !start.with_status(Status::Passed).iter().all(Test::is_unnamed);
         let wanted = self.test().or((!has_names).then_some(Test::Whole));
-        let test = wanted.as_ref().filter(|test| start.passing().contains(test));
+        let test = wanted.as_ref().and_then(|test| start.covering(test));
+        let test = test.as_ref();
         let is_indirect = self.suite_cause().is_some_and(|cause| cause.is_indirect);
         let is_own = |previous: &str| test.is_some_and(|test| can_affect(&start, previous, test, is_indirect));
         let (mut found, kinds) = (Lookup::default(), self.request_kinds());
@@ -190,7 +191,7 @@ fn heirs(recorded: &[String], present: &[String]) -> Vec<String> {
 }
 
 fn names_after(start: &Start, previous: &str) -> impl Iterator<Item = String> + use<> {
-    let tests = Baseline(start).tests_after(previous).into_iter();
+    let tests = Baseline(start).tests_after(previous).into_iter().filter(|test| !test.is_unnamed());
     tests.filter_map(|test| if let Test::Named(name) = test { Some(name) } else { None })
 }
 

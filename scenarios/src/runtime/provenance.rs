@@ -161,7 +161,8 @@ impl Provenance {
             lines.push(format!("and {more} more files differ"));
         } else if lines.is_empty() {
             lines.push(
-                "the files and the processor match the recording, so the case or the simulator has changed".into(),
+                "the files and the processor match the recording, so the case, its path or the simulator has changed"
+                    .into(),
             );
         }
         lines

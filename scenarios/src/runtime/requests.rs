@@ -128,6 +128,11 @@ pub(crate) struct RequestReport {
 }
 
 impl RequestReport {
+    /// Returns whether the test of a saved case is cleared. While it passes, it may have no name.
+    pub(crate) fn clears(&self, test: &Test) -> bool {
+        self.cleared.iter().any(|cleared| cleared == test || cleared.is_unnamed())
+    }
+
     pub(crate) fn of(diagnosis: &Diagnosis) -> Option<&RequestReport> {
         diagnosis.requests.as_ref()?.downcast_ref()
     }
