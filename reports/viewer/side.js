@@ -87,15 +87,15 @@ function drawProperties(properties, time) {
   const title = time === Infinity ? "Properties" : "Properties at the cursor";
   if (violated.length === 0 || others.length === 0) return section(title, list(properties));
   const held = others.filter(({ checked }) => checked).length;
-  return section(title, list(violated), folded(`Other properties: ${held} passed, ${others.length - held} not checked`, list(others)));
+  return section(title, list(violated), folded(`Other properties: ${held} passed, ${others.length - held} not tested`, list(others)));
 }
 
 /** @param {Property} property @param {number} time */
 function light({ name, doc, checked, broken }, time) {
   // What is broken has been looked at, whatever else was not.
-  const state = broken !== null ? (time >= broken ? "violated" : "holds so far") : checked ? "holds" : "not checked";
+  const state = broken !== null ? (time >= broken ? "violated" : "holds so far") : checked ? "holds" : "not tested";
   return h("li", {}, h("details", { class: "light", "data-state": state, title: doc },
-    h("summary", { "data-key": `property-${name}` }, h("span", { class: "lamp", "aria-hidden": "true" }, state === "not checked" ? "–" : state === "violated" ? "✗" : "✓"), name, h("span", { class: "light-state" }, state)),
+    h("summary", { "data-key": `property-${name}` }, h("span", { class: "lamp", "aria-hidden": "true" }, state === "not tested" ? "–" : state === "violated" ? "✗" : "✓"), name, h("span", { class: "light-state" }, state)),
     h("p", {}, doc, broken === null ? "" : ` Violated at ${exactly(broken)}.`)));
 }
 

@@ -157,7 +157,7 @@ fn final_reads_show_whether_a_program_converges() {
         &["consistency/eventual", "reads of k1 differ"],
     );
     let late = run("no-quiet-time", LOCAL_REGISTER, "lin-kv", &rest.replace("until = \"3s\"", "until = \"7s\""));
-    assert_ends(&late, PASS, &["not checked consistency/eventual: the final reads start at 9.6s"]);
+    assert_ends(&late, PASS, &["not tested consistency/eventual: the final reads start at 9.6s"]);
 }
 
 #[test]

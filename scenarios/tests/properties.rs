@@ -53,7 +53,7 @@ fn every_format_names_the_properties_that_were_not_checked() {
     let (junit, html) = (read("junit.xml"), read("report.html"));
     let header = json(read("trace.ndjson").lines().next().expect("a header"));
     let after = |text: &str, mark: &str| text.split_once(mark).expect(mark).1.to_owned();
-    let (terminal, html) = (after(&terminal, "not checked"), after(&html, "Not checked</h2>"));
+    let (terminal, html) = (after(&terminal, "not tested"), after(&html, "Not tested</h2>"));
     let html = html.split_once("</table>").expect("a table").0;
     for (name, result) in results.iter().filter(|(name, _)| *name != "panic") {
         let (short, skipped) = (name.trim_start_matches("invariant/"), result == "not-checked");

@@ -93,7 +93,7 @@ fn failures(ci: &Ci, examined: &[&Examined]) -> (Vec<Details>, Table) {
     let mut broken = Vec::new();
     let mut unknown = Table::new(["property", "scenario", "reason"]);
     for case in ci.regressions.cases.iter().filter(|case| case.exit() != Exit::Pass) {
-        let title = format!("{}: {}", case.replayed.judgement().name(), case.replayed.scenario);
+        let title = format!("{}: {}", case.replayed.judgement().label(), case.replayed.scenario);
         broken.push(Details { tint: Tint::Bad, title, text: case.lines().join("\n"), page: None });
     }
     for examined in examined {

@@ -63,7 +63,7 @@ pub(super) fn unchecked(all: &[&Tested], checklist: &Checklist) -> Option<Sectio
     for tested in all {
         table.rows.extend(checklist.gaps(tested).into_iter().map(|gap| vec![Cell::code(&tested.name), Cell::new(gap)]));
     }
-    Section::of("Not checked", vec![Part::Table(table)])
+    Section::of("Not tested", vec![Part::Table(table)])
 }
 
 /// How much was run, and how fast.

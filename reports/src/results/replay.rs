@@ -110,7 +110,15 @@ pub enum Judgement {
 }
 
 impl Judgement {
-    /// Name for a table.
+    /// The word in text for people.
+    pub(crate) const fn label(self) -> &'static str {
+        match self {
+            Judgement::Undecided => "inconclusive",
+            other => other.name(),
+        }
+    }
+
+    /// The name in JUnit and, with hyphens, in JSON.
     pub const fn name(self) -> &'static str {
         match self {
             Judgement::Alone => "alone",

@@ -40,7 +40,7 @@ impl Checklist {
         let more = match summary.scenarios.iter().filter(|tested| !self.gaps(tested).is_empty()).count() as u64 {
             0 => "`--details` prints one line per scenario".to_owned(),
             gaps => {
-                format!("`--details` prints one line per scenario, and the properties not checked in {}", grouped(gaps))
+                format!("`--details` prints one line per scenario, and the properties not tested in {}", grouped(gaps))
             }
         };
         let (sentence, more) = (style.paint(tint, &sentence), style.paint(Tint::Faint, &more));

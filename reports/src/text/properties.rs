@@ -16,7 +16,8 @@ pub(crate) fn label(result: PropertyResult) -> (String, Tint) {
         PropertyResult::NotChecked(_) | PropertyResult::Missed(_) => Tint::Doubtful,
         PropertyResult::Violated => Tint::Bad,
     };
-    (result.name().replace('-', " "), tint)
+    let word = if matches!(result, PropertyResult::NotChecked(_)) { "not tested" } else { result.name() };
+    (word.to_owned(), tint)
 }
 
 pub(crate) fn kind(property: &PropertySummary<'_>) -> &'static str {

@@ -75,7 +75,7 @@ fn overview(cases: &[Case], style: Style) -> String {
     rows.extend(cases.iter().map(|case| {
         let replayed = &case.replayed;
         let faithful = replayed.recorded.as_ref().map(|past| past.faithful.brief()).unwrap_or_default();
-        let result = Cell { text: replayed.judgement().name().to_owned(), tint: tint(case) };
+        let result = Cell { text: replayed.judgement().label().to_owned(), tint: tint(case) };
         let events = cell(&grouped(replayed.events), Tint::None);
         vec![cell(&replayed.scenario, Tint::None), events, result, cell(&faithful, Tint::None)]
     }));
@@ -110,7 +110,7 @@ fn conclusion(regressions: &Regressions, amiss: u64, style: Style) -> String {
 fn block(case: &Case, style: Style) -> String {
     let replayed = &case.replayed;
     let mut block = Block::new(style);
-    block.title(tint(case), replayed.judgement().name(), &replayed.scenario);
+    block.title(tint(case), replayed.judgement().label(), &replayed.scenario);
     block.line("protocol", &replayed.protocol);
     block.line("reason", &case.sentence());
     if let Verdict::Violation(violation) = &replayed.verdict {

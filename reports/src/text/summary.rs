@@ -64,7 +64,7 @@ impl Checklist {
         head.push(properties(scenarios, style));
         let (outages, unchecked) = if service.is_comparison {
             let gaps = service.remarks(&|row| self.gaps(row.tested));
-            (String::new(), gaps.iter().map(|gap| labelled(Tint::Doubtful, "not checked", gap, style)).collect())
+            (String::new(), gaps.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style)).collect())
         } else {
             (super::evidence::outages(scenarios, self, style), gaps(scenarios, self, style))
         };
@@ -100,7 +100,7 @@ pub(crate) fn gaps(scenarios: &[Tested], checklist: &Checklist, style: Style) ->
         let place = if scenarios.len() > 1 { format!("in {}: ", tested.name) } else { String::new() };
         for gap in checklist.gaps(tested) {
             let line = wrapped(format!("{place}{gap}").split(' ').map(str::to_owned), 13, line_width(WIDTH));
-            text += &format!("{}  {line}\n", style.paint(Tint::Doubtful, "not checked"));
+            text += &format!("{}   {line}\n", style.paint(Tint::Doubtful, "not tested"));
         }
     }
     text

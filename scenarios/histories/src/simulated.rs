@@ -160,5 +160,5 @@ fn undecided(property: &str, why: &str, is_untested: bool, plan: &Plan) -> Strin
     } else {
         "the limits are `states` and `bytes` in [check]; line numbers refer to `replay --history`"
     };
-    format!("`{property}` is undecided: {why} ({advice})")
+    format!("`{property}` is inconclusive: {why} ({advice})")
 }

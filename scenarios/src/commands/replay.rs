@@ -218,8 +218,8 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             let states = shown.map(|event| states(recording, event, columns(None), style)).unwrap_or_default();
             [picture, states].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect::<String>()
         });
-        let label = style.paint(Tint::Doubtful, "not checked");
-        let gaps: String = gaps(&scenario, &run).iter().map(|gap| format!("{label}  {gap}\n")).collect();
+        let label = style.paint(Tint::Doubtful, "not tested");
+        let gaps: String = gaps(&scenario, &run).iter().map(|gap| format!("{label}   {gap}\n")).collect();
         // The diagram and the logs can have hundreds of lines.
         let heading = match &run.verdict {
             Verdict::Violation(violation) if picture.is_some() && scenario.protocol.name != PROGRAM => {

@@ -341,7 +341,7 @@ fn properties(
         Property {
             name: if name == "panic" { "no-panic" } else { name }.to_owned(),
             doc: match &result {
-                CheckResult::NotChecked(why) => format!("Not checked: {why}. The property: {doc}"),
+                CheckResult::NotChecked(why) => format!("Not tested: {why}. The property: {doc}"),
                 _ => doc.to_owned(),
             },
             checked: !matches!(result, CheckResult::NotChecked(_)),

@@ -295,5 +295,5 @@ fn a_stalled_server_fails_after_the_heal() {
     assert!(output.code == 1 && output.stdout.contains("liveness"), "{output:?}");
     fs::write(&scenario, text.replace(heal, "")).expect("a file");
     let output = project.run("run scenarios/it.toml --seed 0");
-    assert!(output.code == 1 || output.stdout.contains("not checked"), "{output:?}");
+    assert!(output.code == 1 || output.stdout.contains("not tested"), "{output:?}");
 }

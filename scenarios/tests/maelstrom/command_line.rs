@@ -71,7 +71,7 @@ fn every_command_line_of_gossip_glomers_becomes_a_valid_scenario() {
 fn availability_is_required_only_on_request_and_its_violation_replays() {
     let options = "-w unique-ids --node-count 2 --time-limit 12 --nemesis partition --nemesis-interval 20";
     let primary = Project::new("primary", PRIMARY);
-    assert_ends(&primary.run(options), PASS, &["not checked liveness"]);
+    assert_ends(&primary.run(options), PASS, &["not tested liveness"]);
     assert_ends(&primary.run(&format!("{options} --availability 0.5")), PASS, &[]);
     let output = primary.run(&format!("{options} --availability total"));
     assert_ends(&output, VIOLATION, &["invariant/availability", "but 100% must succeed"]);

@@ -118,5 +118,5 @@ fn saved_cases_have_one_result() {
 fn passing_tests_show_their_gaps() {
     let (code, text) = as_tests(&project("results-gaps", &format!("protocol = 'bank'\n{HEAD}\nseeds = '0..1'")), &[]);
     assert!(code == 0 && text.contains("note: it: not tested: no fault was injected"), "{text}");
-    assert!(text.contains("note: it: not checked: "), "{text}");
+    assert!(text.contains("note: it: not tested: "), "{text}");
 }

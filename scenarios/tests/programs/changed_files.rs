@@ -28,7 +28,7 @@ fn a_file_that_changes_between_two_runs_is_named() {
     rewriter.wait().expect("it ends");
     assert_eq!(aborted.code, Some(3), "{}", aborted.stdout);
     for Output { stdout, .. } in [&text, &failing] {
-        assert!(stdout.lines().any(|line| line.contains("not checked") && line.contains("log/panic")), "{stdout}");
+        assert!(stdout.lines().any(|line| line.contains("not tested") && line.contains("log/panic")), "{stdout}");
     }
     for output in [text, json, failing] {
         assert_eq!(output.code, Some(5), "{}{}", output.stdout, output.stderr);

@@ -64,7 +64,7 @@ fn the_records_of_the_javascript_and_cpp_sdks_are_read() {
 fn an_optional_sometimes_is_neither_missed_nor_held() {
     let harness = Harness::new("optional");
     for (must_hit, condition, code, row) in
-        [(false, false, 0, "not checked sometimes"), (false, true, 0, "held sometimes"), (true, false, 4, "missed")]
+        [(false, false, 0, "not tested sometimes"), (false, true, 0, "held sometimes"), (true, false, 4, "missed")]
     {
         let fields = format!(r#""assert_type":"sometimes","must_hit":{must_hit},"condition":{condition}"#);
         harness.command("singleton_driver_a", &assertion(&fields));
@@ -231,7 +231,7 @@ fn a_long_command_passes_and_an_endless_one_does_not() {
     harness.app(IDLE, TEMPLATES).expect("", 0, "1 with a completed workload").expect(OLD_MODEL, 3, "did not end");
     harness.expect("test.within = '10s'", 1, "did not end within 10s");
     harness.command("singleton_driver_a", "sleep infinity");
-    harness.expect("", 4, "not checked command");
+    harness.expect("", 4, "not tested command");
     harness.command("eventually_b", "sleep infinity");
     harness.expect("", 3, "`main/eventually_b` on app did not end");
 }

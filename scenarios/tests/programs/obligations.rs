@@ -47,7 +47,7 @@ fn a_store_without_a_disk_tolerates_no_crash_site() {
     assert_has(
         &in_memory,
         &[
-            "3 of 3 crash sites tried, none failed, 3 unchecked",
+            "3 of 3 crash sites tried, none failed, 3 not tested",
             "no run checked that acknowledged data survives a stop",
         ],
     );

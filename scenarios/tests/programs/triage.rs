@@ -73,7 +73,7 @@ fn each_property_has_its_result_and_a_run_that_shows_it() {
         let example = |side: u8| row(&text, &format!("`log/s{side}`"))[5];
         assert!([0, 1].iter().all(|side| trace(&project, example(*side)).contains(&format!("log: side {side}"))));
         assert_eq!((row(&text, "`log/s2`")[0], example(2)), ("missed<br>never true", ""));
-        assert!(row(&text, "`liveness`")[0].starts_with("not checked") && !text.contains("`panic`"));
+        assert!(row(&text, "`liveness`")[0].starts_with("not tested") && !text.contains("`panic`"));
         let seed = |side| example(side).trim_matches('`').rsplit(' ').next()?.parse::<u64>().ok();
         let growth = text.split("### ").find(|section| section.starts_with("Coverage over time")).expect("a section");
         assert_eq!(row(growth, "s.toml")[2].parse().ok(), seed(0).max(seed(1)).map(|seed| seed + 1));

@@ -74,7 +74,7 @@ fn a_protocol_is_checked_for_linearizability_only_if_it_claims_it_or_the_file_re
     for (protocol, rest) in [("stream-acks", ""), ("dynamo", partitions)] {
         let output = run(&folder, protocol, &[5], rest);
         let is_listed = |line: &str| {
-            line.contains("not checked") && line.contains("linearizability: the protocol does not guarantee")
+            line.contains("not tested") && line.contains("linearizability: the protocol does not guarantee")
         };
         assert!(output.code == Some(0) && output.stdout.lines().any(is_listed), "{}{}", output.stdout, output.stderr);
         let output = run(&folder, protocol, &[5], &format!("{rest}[check]\nlinearizable = true\n"));

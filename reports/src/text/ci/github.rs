@@ -86,7 +86,7 @@ fn case(case: &Case) -> Option<Note> {
         Exit::Inconclusive | Exit::NothingTested => "warning",
         _ => "error",
     };
-    let title = format!("{}: regression case", case.replayed.judgement().name());
+    let title = format!("{}: regression case", case.replayed.judgement().label());
     Some(Note { level, file: case.replayed.scenario.clone(), line: 1, title, message: case.lines().join("\n") })
 }
 

@@ -22,7 +22,7 @@ pub fn ci_human(ci: &Ci, style: Style) -> String {
 impl Checklist {
     /// Lists what a scenario has not checked or tested, one item per line.
     pub fn omissions(&self, tested: &Tested) -> Vec<String> {
-        let unchecked = self.gaps(tested).into_iter().map(|gap| format!("not checked: {gap}"));
+        let unchecked = self.gaps(tested).into_iter().map(|gap| format!("not tested: {gap}"));
         let untested = Evidence(&tested.coverage).gaps().into_iter().map(|gap| format!("not tested: {}", gap.text()));
         unchecked.chain(untested).collect()
     }

@@ -29,7 +29,7 @@ fn outcomes(results: &[(String, State)], has_suspects: bool) -> String {
         count => format!("{count} failed ({}; …)", failed[..SHOWN_FAILURES].join("; ")),
     };
     for (result, label) in
-        [(State::ToReview, "to review"), (State::Unchecked, "unchecked"), (State::Undecided, "undecided")]
+        [(State::ToReview, "to review"), (State::Unchecked, "not tested"), (State::Undecided, "inconclusive")]
     {
         match with(result).count() {
             0 => {}

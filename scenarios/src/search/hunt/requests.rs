@@ -188,8 +188,8 @@ impl RequestList {
             (count(&[State::ErrorReached]), "where the error reached the test"),
             (count(&[State::Unclear, State::NeedsCase, State::ToReview]), "to review"),
             (count(&[State::Flaky]), "in flaky tests"),
-            (count(&[State::Unchecked, State::Inapplicable]), "unchecked"),
-            (count(&[State::Undecided]), "undecided"),
+            (count(&[State::Unchecked, State::Inapplicable]), "not tested"),
+            (count(&[State::Undecided]), "inconclusive"),
             (skipped, "skipped because they would end the suite"),
             (left, "left"),
         ];
