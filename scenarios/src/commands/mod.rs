@@ -26,6 +26,8 @@ mod replay;
 mod run;
 mod schema;
 mod shrink;
+#[cfg(feature = "programs")]
+mod test;
 mod trace;
 
 use std::io;

@@ -12,6 +12,18 @@ use std::path::{Component, PathBuf};
 /// The default directory of regression cases.
 pub(crate) const REGRESSIONS: &str = "scenarios/regressions";
 
+/// Returns the path from `out` to the working directory. It is relative if that is certain to work,
+/// so that the project can be moved.
+#[cfg(feature = "programs")]
+pub(crate) fn way_back(out: &Path) -> Result<String, String> {
+    let steps: Vec<Component<'_>> = out.components().filter(|step| *step != Component::CurDir).collect();
+    if steps.iter().all(|step| matches!(step, Component::Normal(_))) && !out.ancestors().any(Path::is_symlink) {
+        return Ok(if steps.is_empty() { ".".to_owned() } else { vec![".."; steps.len()].join("/") });
+    }
+    let directory = std::env::current_dir().map_err(|error| format!("cannot find the working directory: {error}"))?;
+    directory.into_os_string().into_string().map_err(|_| "the working directory is not valid UTF-8".to_owned())
+}
+
 /// Returns whether a file can be the origin of a case. A case may have the name of its origin.
 pub(crate) fn is_origin(path: &Path) -> bool {
     let is_case = |text: Vec<u8>| String::from_utf8_lossy(&text).lines().any(|line| line.trim() == "[recorded]");

@@ -189,7 +189,7 @@ fn a_cluster_that_does_not_recover_fails_by_default() {
     assert!(project.run(&never, 1).contains("a milestone that this one never did: ready"));
     assert!(project.run(&never.replace("is ready", "is redy"), 3).contains("matched no log line"));
     let unchecked = project.run(&crash("n2").replace("[program]", "[program]\nheal = false"), 0);
-    assert!(unchecked.contains("not tested"), "{unchecked}");
+    assert!(unchecked.lines().any(|line| line.starts_with("not tested") && line.contains("liveness")), "{unchecked}");
 }
 
 #[test]

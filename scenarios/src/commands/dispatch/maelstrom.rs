@@ -1,13 +1,13 @@
 //! `run --bin` and `hunt --bin`: replaces the arguments of `maelstrom test` with scenario files.
 
-use std::env;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use shaketable_reports::Exit;
 
 use super::maelstrom_scenario::translate;
 use super::{Cli, Command};
 use crate::cli::maelstrom::MaelstromTest;
+use crate::input::project::way_back;
 use crate::output::atomic_file::write_anew;
 use crate::output::terminal::{print, tell};
 
@@ -63,15 +63,4 @@ fn write(
             files.collect::<Result<_, _>>().map_err(|error| format!("cannot write to {}: {error}", out.display()))
         }
     }
-}
-
-/// Returns the path from `out` to the working directory. It is relative if that is certain to work,
-/// so that the project can be moved.
-pub(super) fn way_back(out: &Path) -> Result<String, String> {
-    let steps: Vec<Component<'_>> = out.components().filter(|step| *step != Component::CurDir).collect();
-    if steps.iter().all(|step| matches!(step, Component::Normal(_))) && !out.ancestors().any(Path::is_symlink) {
-        return Ok(if steps.is_empty() { ".".to_owned() } else { vec![".."; steps.len()].join("/") });
-    }
-    let directory = env::current_dir().map_err(|error| format!("cannot find the working directory: {error}"))?;
-    directory.into_os_string().into_string().map_err(|_| "the working directory is not valid UTF-8".to_owned())
 }

@@ -16,10 +16,10 @@ use crate::output::own_files;
 use crate::output::terminal::tell;
 use crate::scenario::tables::Tables;
 
-#[cfg(feature = "programs")]
-use super::inspect;
 #[cfg(feature = "protocols")]
 use super::{demo, placements};
+#[cfg(feature = "programs")]
+use super::{inspect, test};
 
 mod compose;
 mod groups;
@@ -31,8 +31,6 @@ mod outputs;
 #[cfg(all(feature = "protocols", feature = "programs"))]
 #[cfg(test)]
 mod reference;
-#[cfg(feature = "programs")]
-mod suite;
 
 pub(crate) use groups::{grouped_command, without_maelstrom_help};
 
@@ -97,7 +95,7 @@ pub(crate) enum Command {
     /// suite tests your own services, it must also pass after they have recovered from faults.
     ///
     /// This is a short form of a scenario and `hunt`, and has the same exit codes.
-    Test(suite::TestArgs),
+    Test(test::TestArgs),
     /// Run scenarios over many seeds and check the expected results
     Run(run::Run),
     /// Merge the shards of a sweep or a hunt into one result
@@ -202,9 +200,11 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         crate::programs::payloads::omit();
     }
     #[cfg(feature = "programs")]
-    match suite::into_hunt(cli) {
-        Ok(replaced) => cli = replaced,
-        Err(exit) => return exit,
+    if let Command::Test(args) = cli.command {
+        match test::prepare(args, cli.look.quiet) {
+            Ok(hunt) => cli.command = Command::Hunt(hunt),
+            Err(exit) => return exit,
+        }
     }
     if let Err(error) = compose::select(&mut cli, &tables) {
         tell(&error);

@@ -6,17 +6,16 @@ use std::env;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use clap::{Args, Parser};
+use clap::{Args, Command, FromArgMatches};
 use shaketable_containers::compose::SECRET_PREFIX;
 use shaketable_reports::Exit;
 use shaketable_sim::param::Value;
 use shaketable_sim::time::Span;
 
-use super::maelstrom::way_back;
-use super::{Cli, Command};
 use crate::cli::Format;
 use crate::cli::number::{number, number_in};
 use crate::commands::hunt::{FROM_MAX, HuntArgs, OUT};
+use crate::input::project::way_back;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_anew;
 use crate::output::junit::Junit;
@@ -111,15 +110,13 @@ pub(crate) struct TestArgs {
     compose: ComposeOptions,
 }
 
-/// Replaces the command `test` by a hunt of its scenario.
+/// Writes the scenario of a suite, and returns the arguments of its hunt.
 ///
 /// # Errors
 /// The exit status, if nothing is left to do.
-pub(super) fn into_hunt(cli: Cli) -> Result<Cli, Exit> {
-    let Command::Test(test) = cli.command else { return Ok(cli) };
-    match test.into_hunt(cli.look.quiet) {
-        Ok(Some(hunt)) => Ok(Cli { command: Command::Hunt(hunt), ..cli }),
-        Ok(None) => Err(Exit::Pass),
+pub(super) fn prepare(args: TestArgs, quiet: bool) -> Result<HuntArgs, Exit> {
+    match args.into_hunt(quiet) {
+        Ok(hunt) => hunt.ok_or(Exit::Pass),
         Err(why) => {
             tell(&format!("error: {why}\n"));
             Err(Exit::Usage)
@@ -185,9 +182,8 @@ impl TestArgs {
         let compose = application.map(|found| ComposeOptions { files: Vec::new(), ..found.options });
         // The state of another command's hunt must not be in the way.
         let out = out.map(|_| file.with_extension(""));
-        let Command::Hunt(defaults) = Cli::parse_from(["shaketable", "hunt"]).command else {
-            unreachable!("the command is `hunt`")
-        };
+        let defaults = HuntArgs::augment_args(Command::new("hunt")).get_matches_from(["hunt"]);
+        let defaults = HuntArgs::from_arg_matches(&defaults).expect("a hunt requires no argument");
         let (paths, compose) = (vec![file], compose.unwrap_or_default());
         Ok(Some(HuntArgs {
             paths,
