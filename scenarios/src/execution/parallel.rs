@@ -44,6 +44,19 @@ pub(crate) fn run_ordered<T: Send>(
     threads: NonZeroUsize,
     stop: &AtomicBool,
     work: impl Fn(WorkItem) -> T + Sync,
+    take: impl FnMut(WorkItem, T) -> ControlFlow<()>,
+) {
+    run_in_rounds(lengths, &[], threads, stop, work, take);
+}
+
+/// Like [`run_ordered`], but each lane in `joined` belongs to the group of the previous lane. A
+/// group runs in rounds of one item from each lane, and `stop` takes effect only between rounds.
+pub(crate) fn run_in_rounds<T: Send>(
+    lengths: &[u64],
+    joined: &[usize],
+    threads: NonZeroUsize,
+    stop: &AtomicBool,
+    work: impl Fn(WorkItem) -> T + Sync,
     mut take: impl FnMut(WorkItem, T) -> ControlFlow<()>,
 ) {
     // Results that are not taken yet, with their turn. There are never many.
@@ -60,7 +73,7 @@ pub(crate) fn run_ordered<T: Send>(
         drop(ready);
         if wanted { take(item, result) } else { ControlFlow::Break(()) }
     };
-    on_threads(lengths, threads, stop, &work, &mut take);
+    on_threads(lengths, joined, threads, stop, &work, &mut take);
 }
 
 /// The part of [`run_ordered`] that does not depend on the type of results. Threads and channels
@@ -68,12 +81,13 @@ pub(crate) fn run_ordered<T: Send>(
 /// also gets whether the result is still wanted.
 fn on_threads(
     lengths: &[u64],
+    joined: &[usize],
     threads: NonZeroUsize,
     stop: &AtomicBool,
     work: &(dyn Fn(u64, WorkItem) + Sync),
     take: &mut dyn FnMut(u64, WorkItem, bool) -> ControlFlow<()>,
 ) {
-    let queue = Queue::new(lengths, AHEAD * threads.get() as u64);
+    let queue = Queue::new(lengths, joined, AHEAD * threads.get() as u64);
     let (sender, receiver) = mpsc::channel();
     thread::scope(|scope| {
         // Ends the queue if `take` panics, so that the threads do not wait forever.
@@ -120,6 +134,7 @@ fn on_threads(
 /// The queue from which all threads claim items.
 struct Queue {
     lengths: Vec<u64>,
+    joined: Vec<usize>,
     ahead: u64,
     state: Mutex<State>,
     room: Condvar,
@@ -143,33 +158,56 @@ impl Drop for EndOnDrop<'_> {
 }
 
 impl Queue {
-    fn new(lengths: &[u64], ahead: u64) -> Queue {
+    fn new(lengths: &[u64], joined: &[usize], ahead: u64) -> Queue {
         let next = WorkItem { lane: 0, place: 0 };
         let state = State { next, claimed: 0, taken: 0, closed: vec![false; lengths.len()], ended: false };
-        Queue { lengths: lengths.to_vec(), ahead, state: Mutex::new(state), room: Condvar::new() }
+        Queue {
+            lengths: lengths.to_vec(),
+            joined: joined.to_vec(),
+            ahead,
+            state: Mutex::new(state),
+            room: Condvar::new(),
+        }
     }
 
     /// Returns the next item and its turn. Waits while too many results have not been taken.
     fn claim(&self, stop: &AtomicBool) -> Option<(u64, WorkItem)> {
         let mut state = self.lock();
         loop {
-            if state.ended || stop.load(Ordering::Relaxed) {
-                return None;
-            }
             let WorkItem { lane, place } = state.next;
-            if lane == self.lengths.len() {
+            let is_stopped = stop.load(Ordering::Relaxed) && !self.joined.contains(&lane);
+            if state.ended || is_stopped || lane == self.lengths.len() {
                 return None;
             }
-            if place == self.lengths[lane] || state.closed[lane] {
-                state.next = WorkItem { lane: lane + 1, place: 0 };
+            if !self.has_item(&state, lane) {
+                state.next = self.following(&state);
             } else if state.claimed - state.taken >= self.ahead {
                 state = self.room.wait(state).unwrap_or_else(PoisonError::into_inner);
             } else {
                 let turn = state.claimed;
                 state.claimed += 1;
-                state.next.place += 1;
+                state.next = self.following(&state);
                 return Some((turn, WorkItem { lane, place }));
             }
+        }
+    }
+
+    /// Returns whether a lane has an item in the current round.
+    fn has_item(&self, state: &State, lane: usize) -> bool {
+        state.next.place < self.lengths[lane] && !state.closed[lane]
+    }
+
+    /// Returns the position after `state.next`. A group ends with its first empty round.
+    fn following(&self, state: &State) -> WorkItem {
+        let WorkItem { lane, place } = state.next;
+        if self.joined.contains(&(lane + 1)) {
+            return WorkItem { lane: lane + 1, place };
+        }
+        let first = (0..=lane).rfind(|lane| !self.joined.contains(lane)).expect("the first lane joins none");
+        if (first..=lane).any(|lane| self.has_item(state, lane)) {
+            WorkItem { lane: first, place: place + 1 }
+        } else {
+            WorkItem { lane: lane + 1, place: 0 }
         }
     }
 
