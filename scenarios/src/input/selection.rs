@@ -145,6 +145,11 @@ impl Selection {
         if selecting.is_given() { self.arguments().into() } else { self.file.clone() }
     }
 
+    /// Returns the name without overrides, which the rows of a comparison share.
+    pub(crate) fn base_name(&self) -> PathBuf {
+        Selection { file: self.file.clone(), options: self.options.with_overrides(Vec::new()) }.name()
+    }
+
     /// Returns the arguments that select it, quoted for a shell.
     pub(crate) fn arguments(&self) -> String {
         let ComposeOptions {

@@ -21,7 +21,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_verdicts::result::CaseReplay;
 
 use crate::execution::audit::Audit;
-use crate::execution::parallel::{WorkItem, run_ordered};
+use crate::execution::parallel::{WorkItem, run_in_rounds};
 use crate::execution::repetition::{Attempt, is_repeated};
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
@@ -47,7 +47,7 @@ pub(crate) struct Task<'a> {
     pub(crate) seeds: Range<u64>,
     /// The range of indexes into `seeds` that run here.
     share: Range<u64>,
-    /// Whether its first failure ends it.
+    /// Whether it runs no seed after the first failure of the sweep.
     pub(crate) fails_fast: bool,
     /// Replaces the plain run, if the task is the recorded run of a saved case.
     replay: Option<Replay>,
@@ -104,6 +104,12 @@ impl<'a> Task<'a> {
             Expected::Violation { .. } => self.share,
         };
         Task { share, ..self }
+    }
+
+    /// Returns whether both tasks are rows of one comparison.
+    pub(crate) fn is_compared_with(&self, other: &Task<'_>) -> bool {
+        let (own, other) = (&self.scenario.path, &other.scenario.path);
+        own != other && Selection::of(own).base_name() == Selection::of(other).base_name()
     }
 
     /// Returns the maximum number of seeds.
@@ -213,12 +219,12 @@ pub(crate) fn checklist(parts: &[Part]) -> Checklist {
 
 /// The name of a scenario has its overrides, so merged shards give the same rows as one sweep.
 fn configuration(Part { terms, counts }: &Part) -> Configuration {
-    let Selection { file, options } = Selection::of(terms.name.as_ref());
+    let selection = Selection::of(terms.name.as_ref());
     let figures = counts.service.clone().unwrap_or_default();
     let worst = figures.seed_of_longer_failover().or(counts.longest_outage.map(|(seed, _)| seed));
     Configuration {
-        scenario: Selection { file, options: options.with_overrides(Vec::new()) }.name().display().to_string(),
-        settings: options.overrides().into_iter().map(|it| (it.key, it.values.concat())).collect(),
+        scenario: selection.base_name().display().to_string(),
+        settings: selection.options.overrides().into_iter().map(|it| (it.key, it.values.concat())).collect(),
         figures,
         worst: worst.map(|seed| from_seed(terms.name.as_ref(), terms.strategy, Side::Own, seed)),
     }
@@ -297,20 +303,28 @@ fn count_once(
         Some(trial)
     };
     let mut kept = Instant::now();
-    run_ordered(&lengths, threads, stop, work, |WorkItem { lane, place }, trial| {
+    // The rows of a comparison take turns, so that they have the same seeds whenever it ends.
+    let joined = Vec::from_iter((1..tasks.len()).filter(|&lane| tasks[lane].is_compared_with(&tasks[lane - 1])));
+    let mut last_seed = u64::MAX;
+    run_in_rounds(&lengths, &joined, threads, stop, work, |WorkItem { lane, place }, trial| {
         let was_failing = tallies[lane].is_failing();
-        let flow = trial.filter(|_| !audit.has_failed()).map_or(ControlFlow::Break(()), |mut trial| {
-            // The replay of a case has confirmed its own result.
-            if trial.case.is_none() {
-                tallies[lane].confirm(&mut trial.own, cases);
-            }
-            unlimited(audit.take(Runner::UNLIMITED, lane, tasks[lane].scenario, &mut trial.own));
-            let flow = tallies[lane].take(&trial, cases);
-            if !was_failing && tallies[lane].is_failing() {
-                done.first_failure = Some(announcement(tasks[lane].scenario, &trial));
-            }
-            if tasks[lane].fails_fast && tallies[lane].is_failing() { ControlFlow::Break(()) } else { flow }
-        });
+        let seed = recalled[lane] + place;
+        let flow =
+            trial.filter(|_| !audit.has_failed() && seed <= last_seed).map_or(ControlFlow::Break(()), |mut trial| {
+                // The replay of a case has confirmed its own result.
+                if trial.case.is_none() {
+                    tallies[lane].confirm(&mut trial.own, cases);
+                }
+                unlimited(audit.take(Runner::UNLIMITED, lane, tasks[lane].scenario, &mut trial.own));
+                let flow = tallies[lane].take(&trial, cases);
+                if !was_failing && tallies[lane].is_failing() {
+                    done.first_failure = Some(announcement(tasks[lane].scenario, &trial));
+                }
+                if tasks[lane].fails_fast && tallies[lane].is_failing() {
+                    last_seed = seed;
+                }
+                if seed == last_seed { ControlFlow::Break(()) } else { flow }
+            });
         if flow.is_break() || place + 1 == lengths[lane] || kept.elapsed() >= journal::INTERVAL {
             tallies[lane].keep(&keys[lane]);
             kept = Instant::now();

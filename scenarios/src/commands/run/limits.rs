@@ -20,14 +20,15 @@ pub(super) fn count_within(args: &Run, tasks: &[Task<'_>], cases: &mut Cases, pr
     let deadline = args.lasting.and_then(|lasting| guard::deadline(Duration::from_nanos(lasting.as_nanos())));
     let (mut parts, mut has_failed) = (Vec::new(), false);
     let mut last = None;
-    // One scenario runs at a time, so that the first failure does not depend on the threads.
-    for (index, task) in tasks.iter().enumerate() {
+    // One file runs at a time, so that the first failure does not depend on the threads.
+    let files = Vec::from_iter(tasks.chunk_by(|task, next| task.is_compared_with(next)));
+    for (index, &rows) in files.iter().enumerate() {
         // Each gets an equal share of the remaining time, or the first would take all of it.
-        let (now, remaining) = (Instant::now(), u32::try_from(tasks.len() - index).unwrap_or(u32::MAX));
+        let (now, remaining) = (Instant::now(), u32::try_from(files.len() - index).unwrap_or(u32::MAX));
         let end = deadline.map(|deadline| now + deadline.saturating_duration_since(now) / remaining);
         let is_over = || interrupt.load(Ordering::Relaxed) || end.is_some_and(|end| Instant::now() >= end);
         let stop = AtomicBool::new(is_over() || (args.fail_fast && has_failed));
-        let mut swept = count(std::slice::from_ref(task), threads(args.jobs), &stop, cases, |done| {
+        let mut swept = count(rows, threads(args.jobs), &stop, cases, |done| {
             stop.fetch_or(is_over(), Ordering::Relaxed);
             progress.update(done);
         });
@@ -35,9 +36,10 @@ pub(super) fn count_within(args: &Run, tasks: &[Task<'_>], cases: &mut Cases, pr
         if !interrupt.load(Ordering::Relaxed) {
             swept.done.left = 0;
             // The limit is a normal end, so the seeds that ran are a sample, as with `--seeds`.
-            let part = &mut swept.parts[0];
-            if part.counts.ran > 0 && matches!(task.scenario.expect.verdict, Expected::Pass) {
-                part.terms.asked = part.counts.ran;
+            for (part, task) in swept.parts.iter_mut().zip(rows) {
+                if part.counts.ran > 0 && matches!(task.scenario.expect.verdict, Expected::Pass) {
+                    part.terms.asked = part.counts.ran;
+                }
             }
         }
         parts.extend(swept.parts);
