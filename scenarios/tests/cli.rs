@@ -336,12 +336,16 @@ fn lines_fit_a_narrow_terminal_and_lose_no_word() {
         };
         let (narrow, unlimited) = (printed("64"), printed("0"));
         let words = |text: &str| {
-            let mut words = Vec::from_iter(text.split_whitespace().map(str::to_owned));
-            // The table of figures is split in two, which reorders its cells.
-            let find = |word: &str| words.iter().position(|it| it == word).expect("the table");
-            let table = if args[0] == "run" { find("succeeded")..find("spread") } else { 0..0 };
-            words[table].sort();
-            words
+            let mut lines = Vec::from_iter(text.lines().map(str::to_owned));
+            // The second half of a split table of figures continues the lines of the first.
+            let find = |head: &str| lines.iter().position(|line| line.starts_with(head));
+            if let (Some(first), Some(second)) = (find("succeeded "), find("failover ").or(find("outage "))) {
+                for row in 0..second - first - 1 {
+                    let rest = std::mem::take(&mut lines[second + row]);
+                    lines[first + row] += &format!(" {rest}");
+                }
+            }
+            Vec::from_iter(lines.join(" ").split_whitespace().map(str::to_owned))
         };
         assert!(narrow != unlimited && words(&narrow) == words(&unlimited), "{narrow}");
         assert_eq!(narrow.lines().find(|line| line.chars().count() > 64), None, "{args:?}");
