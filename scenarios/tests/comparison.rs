@@ -67,6 +67,8 @@ fn a_wrong_override_is_refused_with_its_position() {
         ("--set=heartbeat=1ms", "did you mean `raft.heartbeat`?"),
         ("--set=seeds=0..1,1..2", "the same seeds"),
         ("--set=fault.01.crash.at=1s", "no item `01`"),
+        ("--set=nodes=3,protocol=paxos", "as in `--set protocol=paxos`"),
+        ("--set=nodes=3..5", "--set nodes=3,5"),
         ("--set=nodes.count=3", "not a table"),
         ("--set=nodes=3 --nodes=5", "set twice"),
         ("--set=raft.batch=1,2 --set=raft.'batch'=3", "set twice"),
@@ -126,7 +128,7 @@ fn measure(trace: &str) -> (Vec<u64>, u64) {
             elected.push((text("node").to_owned(), now));
         }
     }
-    waits[0] = 0; // The start-up lasts until the first success.
+    waits[0] = *waits.iter().min().expect("a success"); // The start-up lasts until the first one.
     (waits, elected.last().expect("a leader").1 - FAULT_AT)
 }
 
@@ -168,6 +170,8 @@ fn a_note_names_the_rows_whose_figures_would_mislead() {
         &[
             ("run s.toml --set=clients.timeout=50ms,700ms", 0, "  timeout=700ms: the clients' own timeout"),
             ("run s.toml --duration=1050ms,2s", 0, "  duration=1.05s: 3 runs ended without a leader"),
+            ("run s.toml --set=clients.timeout=100ms,2s", 0, "  timeout=2s: 3 runs ended during the longest outage"),
+            ("run s.toml --set=fault.1.crash.node=leader,n2", 0, "  node=n2: the failover describes only the "),
         ],
     );
 }
@@ -181,6 +185,51 @@ fn unavailable_keys_are_reported_although_others_are_served() {
     // The node is down for 4 s, and has replicas of only some of the 20 keys.
     assert!((3_000_000_000..4_200_000_000).contains(&partial["key-outage"]["duration"].as_u64().unwrap()));
     assert!((2..20).contains(&partial["key-outage"]["keys"].as_u64().unwrap()));
+}
+
+#[test]
+fn random_loss_makes_no_key_unavailable() {
+    let line = "run s.toml --duration=10s --set=fault=[] --set=network.loss=20% --set=clients={keys=20,count=8}";
+    let service = column(&json_in(&failover("set-loss"), line), "/service").remove(0);
+    assert!(service["failed"].as_u64() > Some(0) && service["key-outage"].is_null(), "{service}");
+}
+
+#[test]
+fn a_leader_whose_quorum_is_a_minority_needs_no_failover() {
+    let line = "run s.toml --nodes=4 --set=protocol=paxos --set=paxos.phase1-quorum=3 --set=paxos.phase2-quorum=2,3 \
+        --seed=0 --set=fault=[{isolate={node=n1,at=1ms}},{isolate={node=n3,at=1500ms}}]";
+    let sweep = json_in(&failover("set-quorum"), line);
+    assert_eq!(column(&sweep, "/service/time-without-leader"), [0, 1_000_000_000]);
+}
+
+#[test]
+fn the_start_up_neither_adds_to_the_latency_nor_hides_it() {
+    let directory = failover("set-start-up");
+    let calm = "s.toml --seed=0 --duration=2s --set=fault=[] --set=network.delay=20ms";
+    let summary = json_in(&directory, &format!("replay {calm} --set=clients.until=1500ms"))["summary"].take();
+    assert_eq!(summary["latency"], summary["waits"]);
+    // Each client has one request, and a round trip takes 40 ms.
+    let bounded = format!("run {calm} --set=clients={{count=4,pause=1200ms}} --set=expect.max-latency.p50=39ms");
+    expect(&directory, &[(&bounded, 1, "liveness/latency")]);
+}
+
+#[test]
+fn all_rows_have_the_same_seeds_when_a_comparison_ends_early() {
+    let directory = failover("set-limits");
+    let ran = |options: &str| {
+        column(&json_in(&directory, &format!("run s.toml --seeds=0..100000000 {options}")), "/service/runs")
+    };
+    for jobs in [1, 3] {
+        assert_eq!(ran(&format!("--set=expect.max-outage=9s,1ms,8s --fail-fast --jobs={jobs}")), [1, 1, 1]);
+    }
+    let rows = ran("--set=clients.count=1,20 --for=500ms --jobs=2");
+    assert_eq!(rows[0], rows[1]);
+}
+
+#[test]
+fn a_gap_of_many_rows_is_reported_once() {
+    let line = "run s.toml --seed=0 --duration=600ms --set=fault=[] --nodes=1,3 --set=raft.batch=1,2,3,4,5,6,7";
+    expect(&failover("set-gaps"), &[(line, 0, "not tested   no fault was injected")]);
 }
 
 #[test]

@@ -74,7 +74,7 @@ pub struct Availability {
     pub reads: Successes,
     /// All others.
     pub writes: Successes,
-    /// The [`PERCENTILES`] of the successful operations, if there are any.
+    /// The [`PERCENTILES`] of the successful operations without the start-up, if there are any.
     pub latency: Option<[Span; 4]>,
     /// The [`PERCENTILES`] of the time until a success, for all requests. `max-latency` bounds
     /// them.
@@ -103,12 +103,26 @@ pub struct Waits {
     longest: Outage,
     /// Whether neither a success nor a fault has ended the start-up.
     is_starting: bool,
+    /// The end of the start-up, or zero until then. Waits count from this time.
+    started: Instant,
+    /// The shortest time from a request to its own success, including the start-up.
+    fastest: Option<Span>,
+    /// The longest time after which a request was given up.
+    longest_failure: Span,
     timeout: Span,
     /// The requests that were given up, or were overdue at the end.
     failed: u64,
-    /// Whether the first attempt after a timeout has ended the longest outage.
-    ends_after_timeout: bool,
+    /// How the longest outage has ended.
+    ending: Ending,
     pub(crate) failovers: Failovers,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Ending {
+    Success,
+    /// The first attempt after a timeout has succeeded.
+    Retry,
+    EndOfRun,
 }
 
 #[derive(Clone, Debug)]
@@ -134,9 +148,12 @@ impl Waits {
             lengths: Vec::new(),
             longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All },
             is_starting: true,
+            started: Instant::ZERO,
+            fastest: None,
+            longest_failure: Span::ZERO,
             timeout,
             failed: 0,
-            ends_after_timeout: false,
+            ending: Ending::Success,
             failovers: Failovers::default(),
         }
     }
@@ -196,7 +213,8 @@ impl Waits {
     pub(crate) fn fail(&mut self, client: ClientId, now: Instant) {
         let state = &mut self.clients[client.index()];
         let (class, invoked) = state.current.take().expect("a request is in flight");
-        state.earlier.push(invoked);
+        state.earlier.push(invoked.max(self.started));
+        self.longest_failure = self.longest_failure.max(now.since(invoked));
         state.has_timed_out = now.since(invoked) >= self.timeout;
         self.failed += 1;
         state.waiter.fail(now);
@@ -211,13 +229,15 @@ impl Waits {
             self.end_startup(now);
         }
         let state = &mut self.clients[client.index()];
-        let (class, _) = state.current.expect("a request is in flight");
-        state.measure(now, &mut self.lengths);
+        let (class, invoked) = state.current.expect("a request is in flight");
+        let latency = now.since(invoked);
+        self.fastest = Some(self.fastest.map_or(latency, |fastest| fastest.min(latency)));
+        state.measure(self.started, now, &mut self.lengths);
         state.waiter.succeed(now);
-        let has_timed_out = std::mem::take(&mut state.has_timed_out);
+        let ending = if std::mem::take(&mut state.has_timed_out) { Ending::Retry } else { Ending::Success };
         self.served = now;
         for affects in [Affected::All, class] {
-            self.measure_outage(affects, now, has_timed_out);
+            self.measure_outage(affects, now, ending);
             self.classes[affects as usize].succeed(now);
         }
     }
@@ -226,12 +246,12 @@ impl Waits {
     #[cold]
     pub(crate) fn end_startup(&mut self, now: Instant) {
         if std::mem::take(&mut self.is_starting) {
+            self.started = now;
             self.unsent.clear();
             self.classes.iter_mut().for_each(|waiter| waiter.restart(now));
             for client in &mut self.clients {
                 client.waiter.restart(now);
                 client.earlier.clear();
-                client.current = client.current.map(|(class, _)| (class, now));
             }
         }
     }
@@ -256,21 +276,24 @@ impl Waits {
     /// Ends all waits with the run.
     pub(crate) fn finish(&mut self, end: Instant) {
         for affects in [Affected::All, Affected::Writes, Affected::Reads] {
-            self.measure_outage(affects, end, false);
+            self.measure_outage(affects, end, Ending::EndOfRun);
         }
         let in_flight = self.clients.iter().filter_map(|client| client.current);
         self.failed += in_flight.filter(|(_, invoked)| end.since(*invoked) > self.timeout).count() as u64;
         self.failovers.measure(end);
-        self.clients.iter_mut().for_each(|client| client.measure(end, &mut self.lengths));
+        self.clients.iter_mut().for_each(|client| client.measure(self.started, end, &mut self.lengths));
         self.measure_unsent(end);
+        // The start-up and the end cut waits short, which must not pass for fast responses.
+        let fastest = self.fastest.unwrap_or(Span::ZERO);
+        self.lengths.iter_mut().for_each(|length| *length = fastest.max(*length));
     }
 
     #[inline]
-    fn measure_outage(&mut self, affects: Affected, now: Instant, has_timed_out: bool) {
+    fn measure_outage(&mut self, affects: Affected, now: Instant, ending: Ending) {
         let waiter = &self.classes[affects as usize];
         if let Some(start) = waiter.since().filter(|_| waiter.length(now) > self.longest.duration) {
             self.longest = Outage { start, duration: waiter.length(now), affects };
-            self.ends_after_timeout = has_timed_out;
+            self.ending = ending;
         }
     }
 
@@ -287,7 +310,8 @@ impl Waits {
             class.invoked += 1;
             if let Outcome::Ok { returned, .. } = operation.outcome {
                 class.succeeded += 1;
-                latencies.push(returned.at.since(operation.invoked.at));
+                let latency = returned.at.since(operation.invoked.at.max(self.started));
+                latencies.push(latency.max(self.fastest.unwrap_or(Span::ZERO)));
             }
         }
         let ([writes, reads], latency, waits) = (classes, percentiles(&latencies), percentiles(&self.lengths));
@@ -318,13 +342,13 @@ impl Waits {
 impl ClientWait {
     /// Adds the length of each request's wait.
     #[inline]
-    fn measure(&mut self, now: Instant, lengths: &mut Vec<Span>) {
+    fn measure(&mut self, started: Instant, now: Instant, lengths: &mut Vec<Span>) {
         if let Some(since) = self.waiter.since().filter(|_| !self.earlier.is_empty()) {
             let end = since + self.waiter.length(now);
             lengths.extend(self.earlier.drain(..).map(|at| end.since(at)));
         }
         if let Some((_, invoked)) = self.current.take() {
-            lengths.push(now.since(invoked));
+            lengths.push(now.since(invoked.max(started)));
         }
     }
 }
@@ -377,14 +401,20 @@ mod tests {
     fn a_dropped_arrival_waits_for_the_next_request() {
         assert_eq!(measure("xwd.sw.s").1, [3, 5, 2]);
         assert_eq!(measure("xwd..").1, [4, 3]);
-        assert_eq!(measure("xwd.s.....").1, [3, 2]);
+        assert_eq!(measure("xwsw.d.s.....").1, [1, 4, 2]);
     }
 
     #[test]
     fn the_start_up_ends_with_the_first_success_or_fault() {
-        assert_eq!(measure("w...fw..sws"), (1, vec![0, 1]));
-        assert_eq!(measure("w...x...s"), (4, vec![4]));
+        assert_eq!(measure("w...fw..sws"), (1, vec![1, 1]));
+        assert_eq!(measure("w...x...sws"), (4, vec![4, 1]));
         assert_eq!(measure("w...fw.."), (8, vec![8, 3]), "the system never serves");
+    }
+
+    #[test]
+    fn no_wait_is_shorter_than_the_fastest_success() {
+        assert_eq!(measure("w..s").1, [3]);
+        assert_eq!(measure("w.....sw..sw").1, [3, 3, 3]);
     }
 
     #[test]

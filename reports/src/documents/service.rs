@@ -8,7 +8,8 @@ use crate::text::service::{ABSENT, HEADS, ServiceTable};
 use crate::text::summary::result;
 
 const LEGEND: &str = "p50 and p99 are the latency of all operations. Failover is the longest time without a leader \
-    in the median seed, and outage the longest without a success. ± is half the range of the middle 80% of the seeds.";
+    in the median of the seeds that lost one, and outage the longest without a success in the median seed. \
+    ± is half the range of the middle 80% of the seeds.";
 
 pub(super) fn section(service: &ServiceTable<'_>) -> Option<Section> {
     service.rows.first()?;

@@ -31,6 +31,8 @@ pub struct ServiceFigures {
     pub(crate) timeout_bound: u64,
     /// The runs that ended during their longest failover.
     pub(crate) unfinished: u64,
+    /// The runs that ended during their longest outage.
+    pub(crate) unfinished_outages: u64,
     /// The first seed with the longest failover.
     failover_seed: u64,
     /// The longest outage of single keys, their number in that run, and its seed.
@@ -61,6 +63,7 @@ impl ServiceFigures {
             by_seed: Default::default(),
             timeout_bound: sample.is_timeout_bound.into(),
             unfinished: (sample.ends_without_leader && sample.failovers.last() == longest).into(),
+            unfinished_outages: sample.ends_in_outage.into(),
             failover_seed: seed,
             key_outage: (sample.key_outage.as_nanos(), sample.unavailable_keys, seed),
         };
@@ -93,6 +96,7 @@ impl ServiceFigures {
             (&mut self.leaderless, later.leaderless),
             (&mut self.timeout_bound, later.timeout_bound),
             (&mut self.unfinished, later.unfinished),
+            (&mut self.unfinished_outages, later.unfinished_outages),
         ] {
             *count = count.saturating_add(more);
         }
@@ -121,6 +125,7 @@ impl ServiceFigures {
             ("time-without-leader", self.leaderless),
             ("timeout-bound-runs", self.timeout_bound),
             ("unfinished-failovers", self.unfinished),
+            ("unfinished-outages", self.unfinished_outages),
         ] {
             json[name] = count.into();
         }

@@ -5,8 +5,9 @@ use super::columns::padded;
 use super::{Cell, Style, Tint, counted, grouped, table, visible, width};
 use crate::program::line_width;
 use crate::results::checks::Checklist;
+use crate::results::evidence::Evidence;
 use crate::results::service::{Configuration, MILLION, ServiceFigures};
-use crate::results::summary::Tested;
+use crate::results::summary::{Tested, totals};
 
 /// A wider table is split in two, before the column [`FAILOVER`].
 const WIDTH: usize = 132;
@@ -153,13 +154,25 @@ impl<'a> ServiceTable<'a> {
         self.remarks(&|row| {
             let (figures, mut notes) = (&row.configuration.figures, Vec::new());
             if figures.timeout_bound > figures.runs() / 2 {
-                notes.push("the clients' own timeout dominates the outage; try a lower `clients.timeout`".to_owned());
+                notes.push(
+                    "the clients' own timeout may dominate the outage; compare a lower `clients.timeout`".to_owned(),
+                );
             }
             if let (length @ 1.., keys, seed) = figures.key_outage {
                 let (keys, length) = (counted(keys, "key"), duration(length));
                 notes.push(format!(
-                    "only some keys were unavailable, which the outage omits: {keys} for up to {length} in seed {seed}"
+                    "only some keys were unavailable, which the outage omits: at least {keys} for up to {length} \
+                     in seed {seed}"
                 ));
+            }
+            // Up to a tenth of the seeds lie beyond the spread, and any run may end in a short wait.
+            if figures.unfinished_outages > figures.runs() / 10 {
+                let runs = counted(figures.unfinished_outages, "run");
+                notes.push(format!("{runs} ended during the longest outage, so the outages are lower bounds"));
+            }
+            if (1..figures.runs()).contains(&figures.failover.count()) {
+                let (some, all) = (grouped(figures.failover.count()), grouped(figures.runs()));
+                notes.push(format!("the failover describes only the {some} of {all} seeds that lost a leader"));
             }
             if figures.unfinished > 0 {
                 let runs = counted(figures.unfinished, "run");
@@ -216,6 +229,21 @@ impl<'a> ServiceTable<'a> {
             }
         }
         grid
+    }
+
+    /// Returns the lines on what a comparison has tested. Its rows share most of their gaps.
+    pub(crate) fn evidence(&self, style: Style) -> String {
+        let (_, sum) = totals(self.rows.iter().map(|row| row.tested));
+        let mut text =
+            Evidence(&sum).summary().map_or_else(String::new, |it| labelled(Tint::Faint, "tested", &it, style));
+        for row in &self.rows {
+            for (tint, label, remark) in Evidence(&row.tested.coverage).remark_rows() {
+                text += &labelled(tint, label, &format!("{}: {remark}", self.name(row)), style);
+            }
+        }
+        let gaps = self.remarks(&|row| Evidence(&row.tested.coverage).gaps().iter().map(|gap| gap.text()).collect());
+        text.extend(gaps.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style)));
+        text
     }
 
     /// Returns the lines below the table.

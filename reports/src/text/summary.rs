@@ -62,13 +62,17 @@ impl Checklist {
             Some(table(&name.into_iter().chain(self.statistics(tested)?.lines()).map(row).collect::<Vec<_>>(), style))
         }));
         head.push(properties(scenarios, style));
-        let (outages, unchecked) = if service.is_comparison {
+        let (evidence, unchecked) = if service.is_comparison {
             let gaps = service.remarks(&|row| self.gaps(row.tested));
-            (String::new(), gaps.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style)).collect())
+            (
+                service.evidence(style),
+                gaps.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style)).collect(),
+            )
         } else {
-            (super::evidence::outages(scenarios, self, style), gaps(scenarios, self, style))
+            let outages = super::evidence::outages(scenarios, self, style);
+            (outages + &super::evidence::of_sweep(scenarios, style), gaps(scenarios, self, style))
         };
-        head.push(service.footer(style) + &outages + &super::evidence::of_sweep(scenarios, style) + &unchecked);
+        head.push(service.footer(style) + &evidence + &unchecked);
         let (tint, sentence) = sentence(summary);
         (head, format!("{}\n", style.paint(tint, &sentence)))
     }

@@ -96,6 +96,11 @@ impl FromStr for Override {
         } else {
             key.trim()
         };
+        let is_key = |text: &str| text.chars().all(|letter| letter.is_ascii_lowercase() || ".-".contains(letter));
+        let assigns = |value: &str| value.split_once('=').is_some_and(|(key, _)| is_key(key) && !key.starts_with('-'));
+        if let Some(other) = values.iter().find(|value| assigns(value) && !values[0].contains('=')) {
+            return Err(format!("repeat the option for each key, as in `--set {other}`, or quote this value"));
+        }
         if key == "seeds" && values.len() > 1 {
             return Err("all rows of a comparison have the same seeds".to_owned());
         }

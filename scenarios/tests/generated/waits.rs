@@ -143,7 +143,8 @@ fn figures(scenario: &Scenario, trace: &[Value], end: u64) -> Value {
     let mut waits = Vec::from_iter(all.iter().filter(|it| it.end >= first).map(own_wait));
     waits.extend(dropped.iter().filter(|&&at| at >= first).map(of_arrival));
     waits.sort_unstable();
-    let percentiles = [50, 90, 99, 100].map(|rank| waits[(waits.len() * rank).div_ceil(100) - 1]);
+    let fastest = all.iter().filter(|it| it.has_succeeded == Some(true)).map(|it| it.end - it.start).min().unwrap_or(0);
+    let percentiles = [50, 90, 99, 100].map(|rank| waits[(waits.len() * rank).div_ceil(100) - 1].max(fastest));
     json!([outage, percentiles, dropped.len()])
 }
 

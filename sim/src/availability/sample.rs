@@ -1,6 +1,6 @@
 //! The measurements that one run contributes to a sweep.
 
-use super::Waits;
+use super::{Ending, Waits};
 use crate::history::{History, Operation, Outcome};
 use crate::id::Key;
 use crate::sorted::{Map, Set};
@@ -20,6 +20,8 @@ pub struct RunSample<'a> {
     pub outage: Span,
     /// Whether that outage was mostly the timeout of a client, whose next attempt succeeded.
     pub is_timeout_bound: bool,
+    /// Whether the end of the run has cut that outage short.
+    pub ends_in_outage: bool,
     /// The periods without a leader, after the first election.
     pub failovers: &'a [Span],
     /// Whether the end of the run has cut the last of them short.
@@ -36,14 +38,30 @@ pub(crate) struct Failovers {
     has_leader: bool,
     /// The start of the open period. The time before the first election is none.
     lost: Option<Instant>,
+    /// The last change of a role, an epoch or the active faults.
+    changed: Instant,
     lengths: Vec<Span>,
 }
 
 impl Failovers {
     pub(crate) fn update(&mut self, has_leader: bool, now: Instant) {
+        self.changed = now;
         if std::mem::replace(&mut self.has_leader, has_leader) != has_leader {
             self.measure(now);
             self.lost = (!has_leader).then_some(now);
+        }
+    }
+
+    #[inline]
+    pub(crate) fn is_open(&self) -> bool {
+        self.lost.is_some()
+    }
+
+    /// Takes a write that a leader has completed. If nothing has changed since its invocation,
+    /// that leader has had a quorum since the last change.
+    pub(crate) fn confirm_leader(&mut self, invoked: Instant) {
+        if invoked > self.changed {
+            self.update(true, self.changed);
         }
     }
 
@@ -60,6 +78,19 @@ struct Stall {
     last: Instant,
     /// The earliest success among them.
     served: Option<Instant>,
+    /// The number of their attempts that failed or timed out.
+    attempts: u64,
+}
+
+/// A stall is reported only if chance would produce it in fewer than one of this many periods.
+const ODDS: u128 = 100_000;
+
+/// Returns whether this many attempts might fail in a row by chance, if `stalled` of `all` requests
+/// stall. Failures come in bursts, so their probability is taken to be at least a quarter.
+fn is_coincidence(attempts: u64, stalled: u128, all: u128) -> bool {
+    const ONE: u128 = 1 << 40;
+    let expected = (0..attempts.min(1_000)).fold(all * ONE, |count, _| (count * stalled / all).max(count / 4));
+    expected > ONE / ODDS
 }
 
 fn success<S: Spec>(operation: &Operation<S>) -> Option<Instant> {
@@ -76,9 +107,10 @@ impl Waits {
             failed: self.failed + self.dropped,
             waits: &self.lengths,
             outage,
-            is_timeout_bound: self.ends_after_timeout && timeout <= outage + outage && outage <= timeout + timeout,
+            is_timeout_bound: self.ending == Ending::Retry && timeout <= outage + outage && outage <= timeout + timeout,
+            ends_in_outage: self.ending == Ending::EndOfRun,
             failovers: &self.failovers.lengths,
-            ends_without_leader: self.failovers.lost.is_some(),
+            ends_without_leader: self.failovers.is_open(),
             key_outage,
             unavailable_keys,
         }
@@ -93,7 +125,16 @@ impl Waits {
         let mut close = |((key, _), stall): ((Key, bool), Stall)| {
             let length = stall.served.unwrap_or(stall.last).since(stall.first);
             // A single request may only have been unlucky in its choice of nodes.
-            if stall.last > stall.first && length > explained + explained {
+            if stall.last == stall.first || length <= explained + explained {
+                return;
+            }
+            let (mut stalled, mut all) = (0, 0);
+            let later = &history[history.partition_point(|other| other.invoked.at < stall.first)..];
+            for other in later.iter().take_while(|other| other.invoked.at <= stall.last) {
+                stalled += u128::from(success(other).is_none_or(|at| at > other.invoked.at + self.timeout));
+                all += 1;
+            }
+            if all > 0 && !is_coincidence(stall.attempts, stalled, all) {
                 longest = longest.max(length);
                 keys.insert(key);
             }
@@ -111,7 +152,11 @@ impl Waits {
             }
             let mut concurrent = history[index..].iter().take_while(|other| other.invoked.at <= deadline);
             if !is_prompt(operation) && concurrent.any(is_prompt) {
-                open.get_or_insert_with(class, || Stall { first: start, last: start, served: None }).last = start;
+                let stall =
+                    open.get_or_insert_with(class, || Stall { first: start, last: start, served: None, attempts: 0 });
+                let waited = success(operation).map_or(self.longest_failure, |at| at.since(start));
+                stall.attempts += (waited.as_nanos() / self.timeout.as_nanos().max(1)).max(1);
+                stall.last = start;
             }
             if let Some(stall) = open.get_mut(&class) {
                 stall.served = stall.served.into_iter().chain(success(operation)).min();

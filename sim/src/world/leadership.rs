@@ -13,6 +13,17 @@ impl Core<'_> {
         self.waits.failovers.update(has_leader, self.now);
     }
 
+    /// Takes an operation that succeeded although no node seemed able to lead. A quorum can be less
+    /// than a majority: it may be flexible, or removed members may still act as voters.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn confirm_leadership(&mut self, operation: usize, responder: NodeId) {
+        let operation = self.operations.get(operation);
+        if !operation.is_read && self.machines[responder.index()].observation.role == Role::Leader {
+            self.waits.failovers.confirm_leader(operation.invoked);
+        }
+    }
+
     /// A paused, isolated or superseded node may still claim the role, but has to be replaced.
     fn can_lead(&self, node: NodeId) -> bool {
         let leader = &self.machines[node.index()];

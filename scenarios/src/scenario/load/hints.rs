@@ -33,6 +33,9 @@ pub(super) fn of_value(entry: &Entry, here: &str) -> Option<&'static str> {
     match (here, entry.key.as_str(), &entry.value.kind) {
         ("", "protocol", RawKind::List(_)) => Some("name one here, and compare with `run FILE --set protocol=A,B`"),
         ("", "nodes", RawKind::List(_)) => Some("write one number here, and compare with `run FILE --set nodes=3,5`"),
+        ("", "nodes", RawKind::Text(text)) if text.contains(['.', ',', '-', ' ']) => {
+            Some("write one number, or compare several with `run FILE --set nodes=3,5`")
+        }
         ("crash", "disk", RawKind::Text(text)) if text == "wipe" => {
             Some("the loss of a disk is another fault: write `wipe = { node = \"n1\", at = \"1s\", for = \"1s\" }`")
         }
