@@ -52,10 +52,10 @@ fn the_key_event_is_the_stale_read_even_if_the_checker_rejects_a_later_one() {
     );
 }
 
-/// Returns the string literals that directly follow `marker` in the sources of a directory.
-fn literals_after(marker: &str, directory: &str) -> Vec<String> {
+/// Returns the string literals that directly follow `marker` in the matching files of a directory.
+fn literals_after(marker: &str, directory: &str, ending: &str) -> Vec<String> {
     let mut found = Vec::new();
-    for path in files(&[directory], ".rs") {
+    for path in files(&[directory], ending) {
         let text = fs::read_to_string(path).expect("a file");
         let starts = text.split(marker).skip(1).filter_map(|rest| rest.trim_start().strip_prefix('"'));
         found.extend(starts.filter_map(|rest| rest.split('"').next()).map(str::to_owned));
@@ -68,9 +68,20 @@ fn literals_after(marker: &str, directory: &str) -> Vec<String> {
 fn explain_knows_every_signature_gap_and_pattern() {
     let mut names = BTreeSet::from(["linearizability/read", "isolation/G2-item", "clock-stall"].map(str::to_owned));
     let patterns = "scenarios/src/scenario/auto/programs/patterns";
-    names.extend(literals_after("RemarkClass::Gap,", "scenarios/src"));
-    names.extend(literals_after(" row(", patterns));
-    names.extend(literals_after("Condition { name:", patterns));
+    names.extend(literals_after("RemarkClass::Gap,", "scenarios/src", ".rs"));
+    names.extend(literals_after("RemarkClass::Gap,", "sim/src", ".rs"));
+    names.extend(literals_after("list_gap((", "scenarios/src", ".rs"));
+    names.extend(literals_after("kind:", "reports/src/results", "evidence.rs"));
+    for directory in ["sim/src", "reports/src/results"] {
+        names.extend(
+            literals_after(": &str =", directory, "/evidence.rs")
+                .into_iter()
+                .filter(|name| name.contains('-') && !name.contains(' ')),
+        );
+    }
+    names.extend(["incomplete-workload", "incomplete-final-checks", "untested-races"].map(str::to_owned));
+    names.extend(literals_after(" row(", patterns, ".rs"));
+    names.extend(literals_after("Condition { name:", patterns, ".rs"));
     let bugs = json_in(Path::new(ROOT), "list bugs");
     names.extend(bugs.as_array().unwrap().iter().map(|bug| bug["caught-by"].as_str().unwrap().to_owned()));
     assert!(names.len() > 100);
