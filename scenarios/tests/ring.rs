@@ -63,3 +63,13 @@ fn a_dead_rack_can_be_removed() {
         [[fault]]\nreconfigure = { node = 'n2', members = 'not(rack(1))', at = '300ms' }";
     assert_eq!(replay("ring-rack", text)["timeline"][2]["text"], "the members are n2 n3 n5 n6");
 }
+
+#[test]
+fn the_timeline_of_raft_names_each_committed_configuration_like_that_of_the_ring() {
+    let directory = folder("raft-timeline");
+    let text = "protocol = 'raft'\nnodes = 4\nduration = '2s'\n[raft]\nmembers = 3\nmembership = 'joint'\n\
+        [[fault]]\nreconfigure = { node = 'leader', members = 'all', at = '1s' }";
+    file(&directory, "s.toml", text);
+    let steps = ["the members are n1 n2 n3 → n1 n2 n3 n4", "the members are n1 n2 n3 n4"];
+    crate::quick::expect(&directory, &steps.map(|step| ("replay s.toml --seed=0", 0, step)));
+}

@@ -13,7 +13,7 @@ use crate::shared::tables::protocol;
 fn convergence_obstacle(args: &Args, plan: &Plan) -> Option<String> {
     let needed = Config::from_args(args).ok()?.repair_time(plan.nodes);
     (plan.heal?.within < needed)
-        .then(|| format!("anti-entropy needs {needed} after the heal; raise `within` in [heal]"))
+        .then(|| format!("anti-entropy needs {needed} after the heal; raise `duration`, and any `within` in [heal]"))
 }
 
 protocol! {

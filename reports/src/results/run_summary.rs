@@ -59,9 +59,13 @@ fn timeline(recording: &Recording) -> Vec<Entry> {
         decided = count;
         let lane = recording.event(change.event).lane;
         let earlier = changes(recording, "members").take_while(|(other, _)| other.event <= change.event);
-        let members = earlier.filter(|(other, _)| recording.event(other.event).lane == lane).last();
+        let own = Vec::from_iter(earlier.filter(|(other, _)| recording.event(other.event).lane == lane));
+        // Raft numbers its configurations, and shows a later one before that is committed.
+        let number = format!("{count}: ");
+        let numbered = own.iter().rev().find_map(|(_, members)| members.strip_prefix(&number));
+        let members = numbered.or(own.last().map(|(_, members)| *members));
         let text =
-            members.map_or("the members have changed".to_owned(), |(_, members)| format!("the members are {members}"));
+            members.map_or("the members have changed".to_owned(), |members| format!("the members are {members}"));
         add(change.event, "membership", text, None);
     }
     for (place, _) in recording.placed().filter(|(_, event)| recording.kinds.word(event.kind) == "heal") {

@@ -177,8 +177,8 @@ impl Catalog {
 
     fn add_schedule(&mut self) {
         let doc = "Each `[[fault]]` contains one fault type, such as `crash = { node = \"leader\", at = \"5s\" }`. Its \
-                   table specifies the targets, the parameters and the schedule, with exactly one of `at`, `every` and \
-                   `when`.";
+                   table specifies the targets, the parameters and the schedule, with `at`, `every`, `when`, `after` or \
+                   `on-message`.";
         self.add(Some("faults"), &["fault"], "a fault to inject, under `[[fault]]`", doc)
             .keys("Keys of every fault", SCHEDULE)
             .list("Targets", &mut target::WORDS.iter().copied());
