@@ -165,7 +165,7 @@ impl<'a> ServiceTable<'a> {
                      in seed {seed}"
                 ));
             }
-            // Up to a tenth of the seeds lie beyond the spread, and any run may end in a short wait.
+            // A tenth of the seeds lie beyond the spread, and any run may end in a short wait.
             if figures.unfinished_outages > figures.runs() / 10 {
                 let runs = counted(figures.unfinished_outages, "run");
                 notes.push(format!("{runs} ended during the longest outage, so the outages are lower bounds"));
