@@ -76,7 +76,7 @@ pub(super) fn writers(run: &mut Examination<'_>, observed: &Observed) -> Vec<Wri
     }
     let is_wanted = |kind: &str| !routes.iter().any(|route| is_on_route(kind, route));
     let writers = Vec::from_iter(all().filter(|writer| is_wanted(&writer.name.kind)).cloned());
-    if speaks(false, "PostgreSQL") && !observed.recording.has_encrypted_database {
+    if all().next().is_some() {
         let alone = unpaired(&writers).map(|writer| (&writer.name.kind, writer.status));
         run.note_unpaired(&alone.chain(unusable().filter(|(kind, _)| is_wanted(kind))).collect());
     }

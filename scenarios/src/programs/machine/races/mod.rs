@@ -48,9 +48,8 @@ impl Races {
     /// `None` until a suite has started.
     pub(super) fn observe(&mut self, segment: &Segment<'_>, after_test: Option<&str>, config: &Config) -> bool {
         // PostgreSQL accepts TLS with this one byte. Pools connect before the suite starts.
-        self.recording.has_encrypted_database |= segment.data == b"S"
-            && segment.conversation.protocol() == Some("TLS")
-            && !segment.messages.responses.is_empty();
+        self.recording.has_encrypted_database |=
+            segment.data == b"S" && segment.messages.responses.iter().any(|(_, class)| class.kind == "SSLREQUEST");
         let Some(after_test) = after_test else { return false };
         let is_of_suite = config.is_client(segment.connection.client);
         let is_sent_by_suite = is_of_suite && !segment.is_from_server;
