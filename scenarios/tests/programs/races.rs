@@ -179,7 +179,9 @@ fn one_worker_is_no_pass_and_one_connection_hides_no_race() {
 fn each_operation_has_its_own_case_and_an_error_in_the_body_refuses() {
     let application = Application::new("graphql");
     let hunted = application.call(&["+pay", "+register", "+optimistic"], "").json(HUNT, 1);
-    let causes = Vec::from_iter(hunted["found"].as_array().expect("a list").iter().map(|found| found["cause"].clone()));
+    let causes = Vec::from_iter(
+        hunted["found"][0]["causes"].as_array().expect("a list").iter().map(|found| found["cause"].clone()),
+    );
     assert_eq!(causes, ["`POST /graphql pay` twice at once", "`POST /graphql register` twice at once"]);
     assert_has(&hunted.to_string(), &["race-to-review", "200 and 200 with an error"]);
 }

@@ -22,11 +22,13 @@ fn seed() -> u64 {
     variable("VERDICT_SEED").unwrap_or(100)
 }
 
-/// Checks that all races were tried and judged. Returns the report.
-fn assert_passes(application: &Application, routes: &[&str]) -> String {
+/// Checks that all races were tried and judged, except for the gaps with these reasons. Returns the
+/// report.
+fn assert_passes(application: &Application, routes: &[&str], gaps: &[&str]) -> String {
     let report = application.hunt(routes, seed(), 0).to_string();
     assert_has(&report, &["of concurrent requests tried, none failed"]);
-    assert!(!report.contains("untested-races") && !report.contains("unfinished-list"), "{report}");
+    assert_has(&report, gaps);
+    assert!(report.matches("untested-races").count() == gaps.len() && !report.contains("unfinished-list"), "{report}");
     report
 }
 
@@ -38,7 +40,9 @@ fn each_race_is_found_and_its_fix_passes() {
         assert_has(&application.hunt(routes, seed(), 1)["found"][0].to_string(), &[signature, text]);
     }
     file(&application.0.0, "fixed", "");
-    let report = assert_passes(&application, &RACES.map(|(routes, ..)| routes).concat());
+    // The last doctor stays in any order.
+    let gap = "`POST /leave-night` twice at once, because no compared table changes";
+    let report = assert_passes(&application, &RACES.map(|(routes, ..)| routes).concat(), &[gap]);
     assert!(!report.contains("queued-requests") && !report.contains("unpaired-requests"), "{report}");
 }
 
@@ -47,9 +51,9 @@ fn each_race_is_found_and_its_fix_passes() {
 fn locks_retries_tokens_and_background_writers_are_no_races() {
     let application = Application::new("correct");
     assert_has(
-        &assert_passes(&application, &["mutex", "optimistic", "tokens", "retried"]),
+        &assert_passes(&application, &["mutex", "optimistic", "tokens", "retried"], &[]),
         &["1 to review", "seeded, token)"],
     );
     file(&application.0.0, "worker", "");
-    assert_has(&assert_passes(&application, &["enqueue"]), &["tables that change while idle"]);
+    assert_has(&assert_passes(&application, &["enqueue"], &[]), &["tables that change while idle"]);
 }
