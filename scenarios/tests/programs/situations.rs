@@ -69,6 +69,7 @@ fn callers_meet_an_outage_after_a_step_of_the_clock() {
 
 /// The worker uses only the second of three replicas.
 const SPARES: &str = "protocol = 'program'\nduration = '4s'\n[program]\ndiscovery.enabled = false
+log.never.bug = 'BUG'
 test = { during = 'sleep 2', after = 'true' }\ngroups.store = { role = 'service', nodes = 3, command = './ledger db' }
 groups.worker = { role = 'service', command = './ledger worker', depends-on.store = 'started', extra-hosts = ['db=10.0.0.2'] }\n";
 
