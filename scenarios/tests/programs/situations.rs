@@ -32,11 +32,13 @@ const CASES: [Case; 19] = [
 ];
 
 fn scenario(situation: &str) -> String {
+    // A service that depends on the target would wait for it, and could not return first.
+    let order = if ["joint-restart", "late-return"].contains(&situation) { "" } else { ", depends-on.db = 'started'" };
     format!(
         "protocol = 'program'\nduration = '8s'\n[swarm]\nwithout = 'crash-sites'\n[program]\nlog.never.bug = 'BUG'
 discovery.enabled = false\nsync-startup = false\ntest.after = 'sleep 6'
 groups.db = {{ role = 'service', command = './situations db {situation}' }}
-groups.worker = {{ role = 'service', command = './situations worker {situation}', depends-on.db = 'started' }}\n"
+groups.worker = {{ role = 'service', command = './situations worker {situation}'{order} }}\n"
     )
 }
 
