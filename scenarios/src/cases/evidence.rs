@@ -123,7 +123,10 @@ impl Variations<'_> {
         }
         // After an edit of the suite, the recorded fault may hit another test.
         let is_on_target = !self.case.is_request_trial() || variation.visits_sites();
-        if is_on_target && report.is_some_and(|report| report.observations.contains(&trials::Observation::Unclear)) {
+        // The case of a crash may not judge tests, but a crash that became a failed test is no fix.
+        let is_doubtful =
+            |it: &trials::Observation| matches!(it, trials::Observation::Unclear | trials::Observation::Failed);
+        if is_on_target && report.is_some_and(|report| report.observations.iter().any(is_doubtful)) {
             return Observation::Unclear;
         }
         // Such a run may have the bug. Without it, only the runs that miss the bug would count.

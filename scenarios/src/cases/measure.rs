@@ -14,9 +14,10 @@ const DEFAULT_RUNS: u64 = 300;
 
 /// Adds to the record of a failing case what its later searches need, from at most `limit` runs.
 pub(super) fn measure(case: &Scenario, recorded: &mut CaseRecord, limit: Option<u64>) {
-    (recorded.failure_rates, recorded.patterns) = Default::default();
+    (recorded.failure_rates, recorded.patterns, recorded.write_kinds) = Default::default();
     recorded.test = Variations::of(case, recorded).and_then(Variations::sender);
-    recorded.senders = Variations::of(case, recorded).map(|it| it.present_requests().senders).unwrap_or_default();
+    let requests = Variations::of(case, recorded).map(Variations::present_requests).unwrap_or_default();
+    (recorded.senders, recorded.write_kinds) = (requests.senders, requests.write_kinds);
     let Some(variations) = Variations::of(case, recorded).filter(|_| limit != Some(0)) else { return };
     let is_default = limit.is_none();
     let limit = limit.unwrap_or(DEFAULT_RUNS * variations.effort());

@@ -3,8 +3,12 @@
 //! A fault names its request by the preceding test, which any edit of the suite can change. So the
 //! case is tried on the present requests of its own test. If that test has lost writes, because it
 //! was split or renamed, the case is also tried on its *heirs*: the tests that have gained requests
-//! of the recorded kind. If the test is gone, those can show the bug, but cannot confirm a fix.
+//! of the recorded kind, or of a new kind, which may be a renamed one. If the test is gone, those
+//! can show the bug, but cannot confirm a fix.
 
+use std::collections::BTreeSet;
+
+use shaketable_sim::digest::digest_of;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::Value;
 use shaketable_sim::protocol::internal::RequestSelector;
@@ -32,8 +36,10 @@ pub(super) struct Lookup {
     pub(super) races: Vec<RaceTrial>,
     /// Why those cannot confirm a fix.
     pub(super) missing: Option<Doubt>,
-    /// The sender of each write that is the test's own or has the recorded kind.
+    /// The sender of each write that is the test's own, or has the recorded kind or a new one.
     pub(super) senders: Vec<String>,
+    /// A digest of each kind of write in the suite.
+    pub(super) write_kinds: Vec<String>,
     /// Whether the recorded fault now hits another test, which has always had such a request.
     pub(super) is_displaced: bool,
     /// The other tests that the case is tried on.
@@ -111,11 +117,15 @@ impl Variations<'_> {
         let is_own = |previous: &str| test.is_some_and(|test| can_affect(&start, previous, test, is_indirect));
         let (mut found, kinds) = (Lookup::default(), self.request_kinds());
         let has_kind = |kind: &String| kinds.is_empty() || kinds.contains(kind);
+        let present = sites.iter().map(|write| &write.shape.kind).chain(writers.iter().map(|it| &it.name.kind));
+        found.write_kinds = Vec::from_iter(BTreeSet::from_iter(present.map(|kind| digest(kind))));
+        let known = &self.recorded.write_kinds;
+        let is_candidate = |kind: &String| has_kind(kind) || !(known.is_empty() || known.contains(&digest(kind)));
 
         // A fix often adds or replaces a request, so all writes of the test count.
         let (race, selector) = (self.case.race(), self.selector());
-        writers.retain(|writer| race.is_some() && (is_own(&writer.after_test) || has_kind(&writer.name.kind)));
-        sites.retain(|write| selector.is_some() && (is_own(previous_test(write)) || has_kind(&write.shape.kind)));
+        writers.retain(|writer| race.is_some() && (is_own(&writer.after_test) || is_candidate(&writer.name.kind)));
+        sites.retain(|write| selector.is_some() && (is_own(previous_test(write)) || is_candidate(&write.shape.kind)));
         let sender = |previous: &str| match is_own(previous) {
             true => Some(OWN_TEST.to_owned()),
             false => names_after(&start, previous).next(),
@@ -174,6 +184,11 @@ impl Variations<'_> {
             _ => false,
         }
     }
+}
+
+/// A kind can be a long SQL statement, so a case stores only its digest.
+fn digest(kind: &str) -> String {
+    format!("{:08x}", digest_of(&kind) >> 32)
 }
 
 fn previous_test(write: &RequestSite) -> &str {

@@ -41,6 +41,8 @@ pub(crate) struct CaseRecord {
     pub(crate) test: Option<String>,
     /// The test of each similar write, when the case was measured.
     pub(crate) senders: Vec<String>,
+    /// A digest of each kind of write that the suite had then.
+    pub(crate) write_kinds: Vec<String>,
     /// The names of the patterns that had the failure too.
     pub(crate) patterns: Vec<String>,
     /// The time before the heal that the origin had for those patterns.
@@ -130,6 +132,7 @@ impl CaseRecord {
         let settings = self.origin.fingerprint.lines();
         for (key, lines) in [
             ("senders", &self.senders),
+            ("write-kinds", &self.write_kinds),
             ("patterns", &self.patterns),
             ("waived", &waived),
             ("scenario-settings", &settings),

@@ -347,6 +347,7 @@ static RECORDED: &[Param] = &[
     optional("scenario-text", Shape::Text, "the original scenario, if a command such as `test` has generated it"),
     optional("test", Shape::Text, "the test that sent the request of a crash or a race"),
     optional("senders", Shape::Names, "the test of each similar write, to follow a request into another test"),
+    optional("write-kinds", Shape::Names, "a digest of each kind of write in the suite, to recognize new kinds"),
     optional("patterns", Shape::Names, "the fault patterns that had this failure too; a fix must pass them"),
     optional("pattern-window", Shape::Span, "the time before the heal with which the patterns were measured"),
     optional("waived", Shape::Names, "the doubts despite which `--accept diverged` has accepted the fix"),

@@ -227,6 +227,8 @@ fn a_case_follows_a_split_test_and_ignores_the_bug_of_another() {
         assert_has(&project.expect(&["regress", "run"], code), parts);
     };
     judge(&["t charges 'post /set/b?0'", OTHER, &FAULTY.replace("charges", "adds")], 0, &["still fails"]);
+    let rerouted = "t adds 'post /set/z?0 && post /add/z && is z 1'";
+    judge(&["t charges 'post /set/b?0'", OTHER, rerouted], 1, &["fails differently"]);
     let fixed = FAULTY.replace("&& is", "&& post /set/b?1 && is");
     judge(&[&fixed.replace("charges", "bills"), OTHER], 3, &["--test=bills"]);
     write_tests(&project, &[OTHER, &fixed]);
@@ -288,4 +290,10 @@ fn a_partial_fix_fails_another_pattern() {
     assert_has(&project.json("regress run", 0).to_string(), &["the pattern `kill at"]);
     edit(&project, "s.toml", "'lease'", "'draft'");
     assert_eq!(project.json("regress run", 1)["cases"][0]["result"], "fixed");
+}
+
+#[test]
+fn a_crash_that_becomes_a_failed_test_is_not_fixed() {
+    let mut repository = Repository::new("wrong-count", &["aborts"], Some(1), 0);
+    repository.expect("undecided", |it| it.code.clear());
 }

@@ -97,6 +97,7 @@ pub(crate) fn refresh(
         standing: old.standing.clone(),
         test: old.test.clone(),
         senders: old.senders.clone(),
+        write_kinds: old.write_kinds.clone(),
         failure_rates: old.failure_rates.clone(),
         patterns: old.patterns.clone(),
         pattern_window: old.pattern_window,

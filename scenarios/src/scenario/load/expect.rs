@@ -131,6 +131,7 @@ impl Parser<'_> {
         };
         let hashes = self.lines(raw.get("scenario-settings"), "line of hashes", HASHES, Fingerprint::read_line);
         let senders = self.lines(raw.get("senders"), "test", "", |line| Some(line.to_owned()));
+        let write_kinds = self.lines(raw.get("write-kinds"), "digest", "", |line| Some(line.to_owned()));
         let patterns = self.lines(raw.get("patterns"), "pattern", "", |line| Some(line.to_owned()));
         let waived = self.lines(raw.get("waived"), "doubt", "`regress refresh` writes this key", Doubt::read);
         let failure_rates =
@@ -168,6 +169,7 @@ impl Parser<'_> {
             standing: Standing::default(),
             test,
             senders,
+            write_kinds,
             patterns,
             pattern_window: span(&args, "pattern-window"),
             waived,
