@@ -92,7 +92,7 @@ fn a_container_has_snapshots_and_the_same_digests() {
     let outside = compare(&project, "run s.toml --seeds=0..4 --jobs=1 --digests=result", 0);
     let sweep = ["run", "s.toml", "--seeds=0..4", "--jobs=1", "--digests=result", "--snapshot-memory=1GiB"];
     let (code, notes) = in_container(&project, "", &sweep);
-    assert!(code == Some(0) && notes.contains("note: restored 3") && !notes.contains("from the start"), "{notes}");
+    assert!(code == Some(0) && notes.contains("note: restored 4") && !notes.contains("from the start"), "{notes}");
     assert_eq!(fs::read_to_string(project.0.join("result")).expect("digests"), outside);
 
     let (code, error) = in_container(&project, "setpriv --bounding-set -all", &sweep);
