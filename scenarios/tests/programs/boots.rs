@@ -131,3 +131,12 @@ fn the_replay_of_a_race_shares_its_recordings_and_controls() {
     assert_eq!((count, counts["setup"].as_u64()), (3 * 3, Some(3)), "{counts}");
     assert!(counts["control"].as_u64() <= Some(6), "{counts}");
 }
+
+#[test]
+fn a_service_may_exit_while_another_waits_for_a_job() {
+    let groups = "groups.job = { role = 'service', command = 'sleep 8' }\n\
+        groups.late = { role = 'service', command = 'sleep 999', depends-on.job = 'completed' }\n\
+        [program.groups.app]\nrole = 'service'\nrestart = 'always'\nlog.ready = 'ready'\n\
+        command = \"sh -c 'echo >>/data/n; test $(wc -l </data/n) = 8 && echo ready && exec sleep 999'\"";
+    services("awaited-job", groups).expect(&["run", "s.toml", "--seed=0"], 0);
+}

@@ -3,6 +3,7 @@
 use shaketable_sim::id::NodeId;
 
 use super::{Member, Startup};
+use crate::programs::spec::service::Condition;
 use crate::programs::spec::text::without_digits;
 
 const MAX_EQUAL_EXITS: u32 = 3;
@@ -51,7 +52,10 @@ impl Startup<'_> {
         };
         let has_failed_alone = failure.is_some() && !member.exits.has_sent;
         member.exits = Exits { has_sent: false, has_failed_alone, restarts: member.guest.restarts(), last_line, equal };
-        let reason = format!("the program did not stay up: it has failed {equal} times in the same way");
+        let reason = format!(
+            "the program did not stay up: it has failed {equal} times in the same way; if that is intended, set \
+             `ready-after` in [program.discovery]"
+        );
         (equal >= limit).then(|| (node, member.guest.explain(&reason)))
     }
 
@@ -67,11 +71,14 @@ impl Startup<'_> {
 
     fn is_another_starting(&self, index: usize) -> bool {
         let jobs = &self.config.program.discovery.setup_jobs;
+        // The discovery knows no jobs yet, but a service may wait for one to complete.
+        let dependencies = || NodeId::all(self.config.nodes).flat_map(|node| self.config.dependencies(node));
+        let is_job = |node| jobs.contains(&node) || dependencies().any(|it| it == (node, Condition::Completed));
         let mut others = NodeId::all(self.config.nodes).filter(|node| node.index() != index);
         others.any(|node| {
             let member = &self.members[node.index()];
             let guest = &member.guest;
-            let is_settled = guest.has_started() && guest.is_ready() && !jobs.contains(&node);
+            let is_settled = guest.has_started() && guest.is_ready() && !is_job(node);
             !(member.is_held || guest.has_completed() || member.is_failing() || is_settled)
         })
     }
