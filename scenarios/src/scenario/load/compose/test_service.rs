@@ -36,6 +36,9 @@ fn is_server(name: &str, groups: &Raw, test: &Raw) -> Option<bool> {
     let needs_it = |table: &Raw| {
         table.get("depends-on").is_some_and(|all| all.get(name).is_some())
             || has(table, "network-mode", &|mode| mode.strip_prefix("service:") == Some(name))
+            || table.get("env").is_some_and(|all| {
+                all.entries().iter().any(|it| it.key.contains("HOST") && has_text(&it.value, &|host| host == name))
+            })
             || has(table, "links", &|link| link.split(':').next() == Some(name))
             || ["env", "command", "suite"].into_iter().any(|key| has(table, key, &|text| has_host(text, name)))
     };
@@ -81,6 +84,8 @@ mod tests {
             ("app.healthcheck.command = ''", true),
             ("app.env.URL = 'http://app/orders'", false),
             ("db.env.PEER = 'app:80'", false),
+            ("db.env.API_HOST = 'app'", false),
+            ("db.env.POSTGRES_USER = 'app'", true),
             ("app.publish = ['80']", false),
             ("app.healthcheck.command = 'true'", false),
             ("app.restart = 'always'", false),
