@@ -110,3 +110,15 @@ fn the_dots_of_a_waiting_script_do_not_pass_a_failed_suite() {
     let project = project("waiting-dots", &["post /set/a?1; printf .; echo", BROKEN]);
     hunt(&project, &without("patterns"), "--from=0 --runs=9", 3);
 }
+
+#[test]
+fn neither_an_extra_dot_nor_a_broken_namesake_hides_a_finding() {
+    let noisy = "exec 4>&1; t charges 'post /add/b; is b 1 || ! printf . >&4'";
+    for (name, tests) in [("extra-dot", [noisy, BROKEN]), ("namesake", ["t charges false", CHARGES])] {
+        let project = project(name, &[MARKS, OPENS, tests[0], tests[1]]);
+        assert_eq!(
+            findings(&hunt(&project, &without("patterns"), "--from=0 --runs=9", 1)),
+            ["command/suite: the test `Shop#test_charges` fails when the response to `POST /add/b` is lost"]
+        );
+    }
+}

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// Each runner with its options. A group is omitted if the command has one of its conflicts.
-const OPTIONS: [(&str, &[&str], &[&str]); 12] = [
+const OPTIONS: [(&str, &[&str], &[&str]); 13] = [
     ("unittest", &["-v"], &["--verbose"]),
     ("manage.py", &["--verbosity=2"], &["--verbosity", "-v", "-v0", "-v1", "-v2", "-v3"]),
     ("jest", &["--verbose"], &[]),
@@ -11,6 +11,7 @@ const OPTIONS: [(&str, &[&str], &[&str]); 12] = [
     ("vitest", &["--reporter=verbose"], &["--reporter"]),
     ("vitest", &["--no-file-parallelism"], &[]),
     ("mocha", &["--reporter=tap"], &["--reporter", "-R"]),
+    ("rspec", &["--format=progress"], &["--format", "-f", "-fp", "-fd"]),
     ("ava", &["--tap"], &["-t"]),
     ("ava", &["--serial"], &["-s"]),
     (GO_BINARY, &["-test.v"], &[]),
@@ -127,6 +128,7 @@ mod tests {
         assert_eq!(completed("python3 -m unittest a"), "python3 -m unittest a -v");
         assert_eq!(completed("uv run pytest -q -n 2"), "uv run pytest -q -n 2 --verbosity=1 --numprocesses=0");
         assert_eq!(completed("./manage.py test"), "./manage.py test --verbosity=2");
+        assert_eq!(completed("bundle exec rspec"), "bundle exec rspec --format=progress");
         assert_eq!(completed("npx jest"), "npx jest --verbose --runInBand");
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
         assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");

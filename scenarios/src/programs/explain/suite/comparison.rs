@@ -23,6 +23,11 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     let (Some(attempt), Some((calm, requests))) = (observed.attempts.first(), run.suite_baseline()?) else {
         return Ok(RequestReport::default());
     };
+    let first_hit = observed.requests.hits.first().and_then(|hit| hit.after_test.as_deref());
+    let aligned = |attempt: &Attempt| attempt.aligned(&calm, first_hit);
+    // With several faults, it is unknown which tests have printed the extra marks.
+    let is_ambiguous = attempt.extra_marks(&calm) > 0 && observed.requests.hits.len() > 1;
+    let attempt = &aligned(attempt);
     let (mut without_faults, start) = (calm.start(), &attempt.start());
     let (mut control, mut met_flaky) = (None, Vec::new());
     // A flaky test may stand before one that shows a bug, so the run is judged again without it.
@@ -37,15 +42,20 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         let Step::Done(mut judgements) =
             (Comparison { baseline, start, faults: &faults, control: control.as_ref() }).step()
         else {
-            control = Some(run.with_refusals(&hits)?);
+            control = Some(run.with_refusals(&hits, &aligned)?);
             continue;
         };
+        if is_ambiguous && run.is_suite_disabled() {
+            judgements.fill(Judgement { observation: Observation::Missed, witness: None });
+        }
         // A screening only selects the faults that then run alone.
         let confirms = !run.run_control.is_saved_case && !run.is_suite_disabled();
         for (index, Judgement { observation, witness }) in judgements.iter_mut().enumerate().filter(|_| confirms) {
             if let (Observation::Failed, Some(witness), Some(hit)) = (*observation, witness, hits[index]) {
                 let (caller, title) = (&faults[index].tests[0], &attempt.titled(witness));
-                *observation = repeat(run, Candidate { baseline, witness, title, caller, hit, requests: &requests })?;
+                let namesakes = calm.failures_titled(title);
+                *observation =
+                    repeat(run, Candidate { baseline, witness, title, namesakes, caller, hit, requests: &requests })?;
                 if *observation == Observation::Flaky {
                     met_flaky.push(index);
                     without_faults.exclude(witness);
@@ -122,14 +132,18 @@ fn faults_of<'a>(
 
 impl Examination<'_> {
     /// Executes the run that refuses each request whose response this run loses.
-    fn with_refusals(&mut self, hits: &[Option<&Hit>]) -> Result<Control, Cancelled> {
+    fn with_refusals(
+        &mut self,
+        hits: &[Option<&Hit>],
+        aligned: &dyn Fn(&Attempt) -> Attempt,
+    ) -> Result<Control, Cancelled> {
         let outcome = self.execute(self.with_replaced_faults(LOSE_RESPONSE, REFUSE_REQUEST), self.args())?;
         let observed = Observed::of(&outcome.diagnosis);
         let refused = observed.map_or(&[][..], |observed| &observed.requests.hits);
         let is_refused =
             |hit: &Hit| refused.iter().any(|it| (it.fault, &it.after_test) == (hit.fault, &hit.after_test));
         Ok(Control {
-            start: observed.and_then(|observed| observed.attempts.first()).map(Attempt::start),
+            start: observed.and_then(|observed| observed.attempts.first()).map(|attempt| aligned(attempt).start()),
             hits: hits.iter().map(|hit| hit.is_some_and(is_refused)).collect(),
         })
     }

@@ -25,6 +25,8 @@ pub(super) struct Candidate<'a> {
     pub(super) witness: &'a Test,
     /// The same by its title, if it has one.
     pub(super) title: &'a Test,
+    /// How many other tests with that title fail without faults.
+    pub(super) namesakes: usize,
     /// The test that has made the request.
     pub(super) caller: &'a Test,
     pub(super) hit: &'a Hit,
@@ -113,7 +115,7 @@ impl Candidate<'_> {
     /// Returns whether the test has failed in another seed. `calm` is that seed without faults.
     fn has_failed(self, calm: &Start, baseline: Baseline<'_>, other: &Attempt) -> bool {
         if self.title != self.witness {
-            return other.titles().contains(self.title);
+            return other.failures_titled(self.title) > self.namesakes;
         }
         let start = other.start();
         if self.witness.is_unnamed() {

@@ -18,6 +18,33 @@ impl Attempt {
         self.results.iter().filter_map(|result| result.title.clone()).map(Test::Named).collect()
     }
 
+    /// Returns how many more marks it has than the start without faults.
+    pub(super) fn extra_marks(&self, calm: &Attempt) -> usize {
+        let marks = |attempt: &Attempt| attempt.results.iter().filter(|it| Test::is_number(&it.name)).count();
+        marks(self).saturating_sub(marks(calm))
+    }
+
+    /// Removes the dots that a test has printed after a fault, as for a retry. They would shift the
+    /// numbers of all later tests. `after_test` is the last result before that fault.
+    pub(super) fn aligned(&self, calm: &Attempt, after_test: Option<&str>) -> Attempt {
+        let mut aligned = self.clone();
+        let first = self.results.iter().position(|it| Some(&*it.name) == after_test).map_or(0, |index| index + 1);
+        let is_dot = |it: &&TestResult| Test::is_number(&it.name) && it.status == Status::Passed;
+        let dots = self.results[first..].iter().take_while(is_dot).count().min(self.extra_marks(calm));
+        aligned.results.drain(first..first + dots);
+        for (index, result) in aligned.results.iter_mut().enumerate() {
+            if dots > 0 && Test::is_number(&result.name) {
+                result.name = Test::name_of_number(index + 1);
+            }
+        }
+        aligned
+    }
+
+    /// Counts the failures with a title, which several tests may share.
+    pub(super) fn failures_titled(&self, title: &Test) -> usize {
+        self.titles().iter().filter(|other| *other == title).count()
+    }
+
     /// Returns its results with names that do not depend on their order. Each of the `wanted`
     /// titles that has not failed here takes the place of a passing mark.
     pub(super) fn by_titles(&self, wanted: &[Test]) -> Attempt {

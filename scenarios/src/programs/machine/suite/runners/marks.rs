@@ -186,6 +186,8 @@ impl Reader {
     }
 
     fn add_mark(&mut self, mark: char, name: Option<String>, after: Span) {
+        // A star is a pending example in RSpec, which has no banner, but a pass in minitest/pride.
+        let mark = if mark == '*' && self.marks.is_announced { '.' } else { mark };
         let index = self.results.len();
         let name = name.unwrap_or_else(|| Test::name_of_number(index + 1));
         if index < MAX_TESTS && self.add_result(name, status(mark), after).is_some() && status(mark) == Status::Failed {
