@@ -17,7 +17,7 @@ pub(super) fn measure(case: &Scenario, recorded: &mut CaseRecord, limit: Option<
     (recorded.failure_rates, recorded.patterns, recorded.write_kinds) = Default::default();
     recorded.test = Variations::of(case, recorded).and_then(Variations::sender);
     let requests = Variations::of(case, recorded).map(Variations::present_requests).unwrap_or_default();
-    (recorded.senders, recorded.write_kinds) = (requests.senders, requests.write_kinds);
+    (recorded.senders, recorded.write_kinds, recorded.marks) = (requests.senders, requests.write_kinds, requests.marks);
     let Some(variations) = Variations::of(case, recorded).filter(|_| limit != Some(0)) else { return };
     let is_default = limit.is_none();
     let limit = limit.unwrap_or(DEFAULT_RUNS * variations.effort());

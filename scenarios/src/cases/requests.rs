@@ -40,6 +40,8 @@ pub(super) struct Lookup {
     pub(super) senders: Vec<String>,
     /// A digest of each kind of write in the suite.
     pub(super) write_kinds: Vec<String>,
+    /// The numbers of passed and of skipped tests, if they have no names.
+    pub(super) marks: Option<(u64, u64)>,
     /// Whether the recorded fault now hits another test, which has always had such a request.
     pub(super) is_displaced: bool,
     /// The other tests that the case is tried on.
@@ -148,14 +150,19 @@ impl Variations<'_> {
         } else if let Some(RequestSelector { after_test, .. }) = selector {
             found.is_displaced =
                 after_test.is_some_and(|old| !is_in_scope(&old) && is_among(&self.recorded.senders, &old));
-            found.is_replaced = test.is_some() && !sites.iter().any(|write| has_kind(&write.shape.kind));
+            found.is_replaced = !sites.iter().any(|write| has_kind(&write.shape.kind));
             found.writes = sites;
         }
         let places =
             found.writes.iter().map(previous_test).chain(found.races.iter().map(|race| &*race.pair.after_test));
         found.successors = places.filter(|place| !is_own(place)).flat_map(|place| names_after(&start, place)).collect();
         found.successors.dedup();
-        if wanted.is_some() && test.is_none() {
+        let count = |status| start.with_status(status).len() as u64;
+        let (passed, skipped) = (count(Status::Passed), count(Status::Skipped));
+        found.marks = (!has_names && passed > 0).then_some((passed, skipped));
+        // Without names, any test that no longer runs may be the case's own.
+        let may_be_gone = !has_names && self.recorded.marks.is_some_and(|then| passed < then.0 || skipped > then.1);
+        if may_be_gone || (wanted.is_some() && test.is_none()) {
             found.missing = Some(Doubt::MissingTest);
         } else if self.is_at_request() && found.writes.is_empty() && found.races.is_empty() {
             found.missing = Some(Doubt::MissingRequest);
@@ -170,16 +177,17 @@ impl Variations<'_> {
                 && self.recorded.signature.starts_with("race/")
                 && self.present_requests().is_replaced;
         };
+        let is_among = |tests: &[String]| matches!(&new.test, Test::Named(name) if tests.contains(name));
         match (&old.occasion, &new.occasion) {
             // The cause names the first test that fails, which depends on their order.
             (Occasion::AfterHeal, Occasion::AfterHeal) => old.test != new.test,
             (one, other) if one == other => {
                 let Lookup { missing, successors, is_displaced, .. } = self.present_requests();
-                let is_successor = matches!(&new.test, Test::Named(name) if successors.contains(name));
-                is_successor || (missing == Some(Doubt::MissingTest) && !is_displaced)
+                is_among(&successors) || (missing == Some(Doubt::MissingTest) && !is_displaced)
             }
             (Occasion::LostResponse(_), Occasion::LostResponse(_)) | (Occasion::Refusal(_), Occasion::Refusal(_)) => {
-                old.test == new.test && self.present_requests().is_replaced
+                let Lookup { successors, is_replaced, .. } = self.present_requests();
+                is_replaced && (old.test == new.test || is_among(&successors))
             }
             _ => false,
         }

@@ -43,6 +43,8 @@ pub(crate) struct CaseRecord {
     pub(crate) senders: Vec<String>,
     /// A digest of each kind of write that the suite had then.
     pub(crate) write_kinds: Vec<String>,
+    /// How many unnamed tests passed then, and how many were skipped, if the case's test is one.
+    pub(crate) marks: Option<(u64, u64)>,
     /// The names of the patterns that had the failure too.
     pub(crate) patterns: Vec<String>,
     /// The time before the heal that the origin had for those patterns.

@@ -348,6 +348,8 @@ static RECORDED: &[Param] = &[
     optional("test", Shape::Text, "the test that sent the request of a crash or a race"),
     optional("senders", Shape::Names, "the test of each similar write, to follow a request into another test"),
     optional("write-kinds", Shape::Names, "a digest of each kind of write in the suite, to recognize new kinds"),
+    optional("passed-marks", Shape::Count(0, 1_000_000), "the number of unnamed tests that passed without faults"),
+    optional("skipped-marks", Shape::Count(0, 1_000_000), "the number of those that were skipped"),
     optional("patterns", Shape::Names, "the fault patterns that had this failure too; a fix must pass them"),
     optional("pattern-window", Shape::Span, "the time before the heal with which the patterns were measured"),
     optional("waived", Shape::Names, "the doubts despite which `--accept diverged` has accepted the fix"),

@@ -228,7 +228,7 @@ fn a_case_follows_a_split_test_and_ignores_the_bug_of_another() {
     };
     judge(&["t charges 'post /set/b?0'", OTHER, &FAULTY.replace("charges", "adds")], 0, &["still fails"]);
     let rerouted = "t adds 'post /set/z?0 && post /add/z && is z 1'";
-    judge(&["t charges 'post /set/b?0'", OTHER, rerouted], 1, &["fails differently"]);
+    judge(&["t charges 'post /set/b?0'", OTHER, rerouted], 0, &["still fails"]);
     let fixed = FAULTY.replace("&& is", "&& post /set/b?1 && is");
     judge(&[&fixed.replace("charges", "bills"), OTHER], 3, &["--test=bills"]);
     write_tests(&project, &[OTHER, &fixed]);

@@ -57,6 +57,7 @@ fn a_case_follows_a_test_that_has_only_a_mark() {
     for (test, result, code) in [
         (CHARGES, "still-fails", 0),
         ("t charges false", "undecided", 3),
+        ("printf S; n=$((n + 1))", "undecided", 3),
         ("t charges 'post /set/b?1 && is b 1'", "fixed", 1),
     ] {
         write_tests(&project, &[MARKS, BROKEN, OPENS, test]);

@@ -182,6 +182,10 @@ pub(crate) fn expect_and_recorded(case: &Scenario, expects: Expects, recorded: &
     if let Some(larger) = shrunk_from {
         args.set("shrunk-from", Value::Text(format!("{larger:016x}")));
     }
+    if let Some((passed, skipped)) = recorded.marks {
+        args.set("passed-marks", Value::Count(passed));
+        args.set("skipped-marks", Value::Count(skipped));
+    }
     if let Some(window) = recorded.pattern_window {
         args.set("pattern-window", Value::Span(window));
     }

@@ -100,6 +100,7 @@ pub(crate) fn refresh(
         write_kinds: old.write_kinds.clone(),
         failure_rates: old.failure_rates.clone(),
         patterns: old.patterns.clone(),
+        marks: old.marks,
         pattern_window: old.pattern_window,
         waived: old.waived.clone(),
         shrunk_from: old.shrunk_from,

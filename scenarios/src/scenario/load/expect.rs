@@ -171,6 +171,10 @@ impl Parser<'_> {
             senders,
             write_kinds,
             patterns,
+            marks: match (args.get("passed-marks"), args.get("skipped-marks")) {
+                (Some(Value::Count(passed)), Some(Value::Count(skipped))) => Some((*passed, *skipped)),
+                _ => None,
+            },
             pattern_window: span(&args, "pattern-window"),
             waived,
             checkpoints,
