@@ -81,6 +81,8 @@ pub(super) struct Marks {
     started: Option<String>,
     /// The marks that came as whole lines, as through a pipe. They count if the totals agree.
     late: String,
+    /// The index of the result of its first mark.
+    first: Option<usize>,
     /// The letter of each failure, and the index of its result.
     failures: Vec<(char, usize)>,
     /// The letter of the current list of reports.
@@ -182,13 +184,16 @@ impl Reader {
         } else if !marks.failures.is_empty() || !marks.late.is_empty() {
             marks.read_report(line);
         }
-        self.results[known..].last().map(|result| &*result.name)
+        self.results.get(known..)?.last().map(|result| &*result.name)
     }
 
     fn add_mark(&mut self, mark: char, name: Option<String>, after: Span) {
         // A star is a pending example in RSpec, which has no banner, but a pass in minitest/pride.
         let mark = if mark == '*' && self.marks.is_announced { '.' } else { mark };
         let index = self.results.len();
+        if name.is_none() {
+            self.marks.first.get_or_insert(index);
+        }
         let name = name.unwrap_or_else(|| Test::name_of_number(index + 1));
         if index < MAX_TESTS && self.add_result(name, status(mark), after).is_some() && status(mark) == Status::Failed {
             self.marks.failures.push((mark, index));
@@ -199,7 +204,15 @@ impl Reader {
 
     /// Ends a runner, and gives each of its failures its report. `total` counts its tests.
     pub(super) fn end_runner(&mut self, total: Option<usize>) {
-        let Marks { failures, reports, .. } = take(&mut self.marks);
+        let Marks { first, failures, reports, .. } = take(&mut self.marks);
+        // A pipe can join a mark to other output. The positions of the rest then mean nothing, so
+        // the exit status has to judge the whole suite.
+        if let Some((first, total)) = first.zip(total)
+            && self.results.len() < first.saturating_add(total).min(MAX_TESTS)
+        {
+            self.printed.truncate(first);
+            return self.results.truncate(first);
+        }
         let claimed = total.unwrap_or(if failures.is_empty() { 0 } else { usize::MAX });
         self.results.iter_mut().rev().take(claimed).for_each(|result| result.is_doubtful = false);
         for letter in ['F', 'E'] {

@@ -105,6 +105,7 @@ fn whole_rows_of_marks_count_only_if_the_totals_agree() {
 fn other_dots_and_letters_are_no_marks() {
     for (output, expected) in [
         ("# Running:\n*¦S¦", "PS"),
+        ("# Running:\n.¦.hello\nS¦\n3 runs, 2 assertions, 1 skips", ""),
         ("waiting¦.¦.¦", ""),
         ("JUnit version 4.13.2\n.¦E¦", ""),
         (".¦SEND¦\nFinished\n...\n\x1b[31mF\x1b[0m¦", "PF"),
