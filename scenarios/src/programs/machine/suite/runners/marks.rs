@@ -35,12 +35,12 @@ static LISTS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
     ])
 });
 
-/// The first lines of reports, with the name of the test.
+/// The first lines of reports, with the name of the test. It omits values, which may be random.
 static TITLES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
     patterns([
         r"^(\S.*#test_.*?)(?: \[.*:\d+\])?:?$",                       // Minitest
         r"^\d+\) (\S+::\w+(?: with data set (?:#\d+|\x22.*?\x22))?)", // PHPUnit
-        r"^  \d+\) (\S.*)",                                           // RSpec
+        r"^  \d+\) (\S.*? is expected (?:not )?to \w+|\S.*)",         // RSpec
         r"^_+ (?:ERROR at \w+ of )?([^_ ].*?) _+$",                   // pytest
     ])
 });
@@ -119,6 +119,7 @@ impl Marks {
         } else if let Some(Report { lines, .. }) = self.reports.last_mut().filter(|_| self.is_in_report) {
             match lines.last_mut() {
                 Some(expected) if line.starts_with("  Actual: ") => *expected += &line.replacen("  A", ", a", 1),
+                Some(expected) if line.trim_start().starts_with("got: ") => *expected += &format!(", {}", line.trim()),
                 _ => keep(lines, line),
             }
         }

@@ -95,6 +95,17 @@ fn progress_marks_are_results_and_failures_have_their_reports() {
 }
 
 #[test]
+fn the_values_of_rspec_are_in_its_message_and_not_in_a_generated_title() {
+    let results = results(
+        "F¦\nFailures:\n\n  1) shop is expected to eq 71\n     Failure/Error: it { is_expected.to eq(price) }\n\n       \
+         expected: 71\n            got: 142\n\n       (compared using ==)\n\nFinished in 1 second\n1 example, 1 failure",
+    );
+    assert_eq!(results[0].title.as_deref(), Some("shop is expected to eq"));
+    let details: Vec<&str> = results[0].details.iter().map(String::as_str).collect();
+    assert_eq!(message::of_report(&details).as_deref(), Some("expected: 71, got: 142"));
+}
+
+#[test]
 fn whole_rows_of_marks_count_only_if_the_totals_agree() {
     assert_eq!(statuses(&sample("rspec")), "PF");
     assert_eq!(statuses(&results("..  2 / 3 ( 66%)\nS   3 / 3 (100%)\nTests: 3, Assertions: 2")), "PPS");
