@@ -164,6 +164,29 @@ fn the_figures_agree_with_the_traces() {
 }
 
 #[test]
+fn the_throughput_follows_the_load_and_includes_a_final_outage() {
+    let line = "run s.toml --seed=0 --set=clients={loop=open,pause=10ms,count=20,start=500ms} \
+        --set=fault=[],[{crash={node=all,at=1500ms,max-down=any}}]";
+    let rates = column(&json_in(&failover("set-throughput"), line), "/service/by-seed/ops-per-1000-s/max");
+    for (rate, expected) in rates.iter().zip([100_000, 50_000]) {
+        assert!(rate.as_u64().unwrap().abs_diff(expected) < 3_000, "{rates:?}");
+    }
+}
+
+#[test]
+fn a_fault_at_time_zero_counts_no_node_as_down() {
+    let run = |fault: &str| format!("run s.toml --seed=0 --duration=1s --set=fault.1={{{fault},at=0s}}}}");
+    expect(
+        &failover("set-time-zero"),
+        &[
+            (&run("crash={node=n1"), 0, "pass"),
+            (&run("pause={node=random"), 0, "pass"),
+            (&run("crash={node=[n1,n2]"), 3, "max-down"),
+        ],
+    );
+}
+
+#[test]
 fn a_note_names_the_rows_whose_figures_would_mislead() {
     expect(
         &failover("set-notes"),
@@ -174,6 +197,13 @@ fn a_note_names_the_rows_whose_figures_would_mislead() {
             ("run s.toml --set=fault.1.crash.node=leader,n2", 0, "  node=n2: the failover describes only the "),
         ],
     );
+}
+
+#[test]
+fn a_note_says_that_the_heal_has_ended_a_permanent_fault() {
+    let line = "run s.toml --seed=0 --nodes=3,5 --set=heal={} \
+        --set=fault.1.crash={node=[n1,n2],at=1s,permanent=true,max-down=any}";
+    expect(&failover("set-permanent"), &[(line, 0, "  nodes=3: in 1 run, a permanent fault left no quorum")]);
 }
 
 #[test]

@@ -115,6 +115,7 @@ pub struct Waits {
     /// How the longest outage has ended.
     ending: Ending,
     pub(crate) failovers: Failovers,
+    pub(crate) has_healed_permanent_fault: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -155,6 +156,7 @@ impl Waits {
             failed: 0,
             ending: Ending::Success,
             failovers: Failovers::default(),
+            has_healed_permanent_fault: false,
         }
     }
 

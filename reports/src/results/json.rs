@@ -36,8 +36,9 @@
 //! - `longest-outage`, if clients ran: `seed`, `start`, `duration` and `affects`
 //! - `settings`, with `--set`: each key, with its value as it was written
 //! - `service`, if clients ran: `runs`, `succeeded`, `failed`, `messages`, `timeout-bound-runs`,
-//!   `time-without-leader`, `unfinished-failovers`, the distributions `latency`, `failover`,
-//!   `outage` and those in `by-seed`, `key-outage` if there was one, and `replay-worst`
+//!   `time-under-load`, `time-without-leader`, `unfinished-failovers`, `unfinished-outages`,
+//!   `restored-quorums`, the distributions `latency`, `failover`, `outage` and those in `by-seed`,
+//!   `key-outage` if there was one, and `replay-worst`
 //!   - A distribution has `count`, `mean`, `p10`, `p50`, `p90`, `p99` and `max`.
 //! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
 //!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`

@@ -16,6 +16,8 @@ pub struct ServiceFigures {
     succeeded: u64,
     failed: u64,
     messages: u64,
+    /// The total time under load, in nanoseconds.
+    loaded: u64,
     /// The total time without a leader, in nanoseconds.
     leaderless: u64,
     /// The waits of all requests.
@@ -26,13 +28,15 @@ pub struct ServiceFigures {
     /// The longest outage of each run.
     pub(crate) outage: Histogram,
     /// The [`BY_SEED`] figures of each run.
-    pub(crate) by_seed: [Histogram; 4],
+    pub(crate) by_seed: [Histogram; 5],
     /// The runs whose longest outage was mostly the clients' timeout.
     pub(crate) timeout_bound: u64,
     /// The runs that ended during their longest failover.
     pub(crate) unfinished: u64,
     /// The runs that ended during their longest outage.
     pub(crate) unfinished_outages: u64,
+    /// The runs in which the heal has ended a permanent fault.
+    pub(crate) restored_quorums: u64,
     /// The first seed with the longest failover.
     failover_seed: u64,
     /// The longest outage of single keys, their number in that run, and its seed.
@@ -40,7 +44,7 @@ pub struct ServiceFigures {
 }
 
 /// The figures whose spread between seeds is known, besides outages and failovers.
-const BY_SEED: [&str; 4] = ["failed-ppm", "latency-p50", "latency-p99", "messages-per-1000-ops"];
+const BY_SEED: [&str; 5] = ["failed-ppm", "ops-per-1000-s", "latency-p50", "latency-p99", "messages-per-1000-ops"];
 
 /// Returns `scale * part / whole`, rounded up so that one failure is never reported as none.
 pub(crate) fn ratio(part: u64, whole: u64, scale: u64) -> Option<u64> {
@@ -56,6 +60,7 @@ impl ServiceFigures {
             succeeded: sample.succeeded,
             failed: sample.failed,
             messages,
+            loaded: sample.time_under_load.as_nanos(),
             leaderless: sample.failovers.iter().map(|span| span.as_nanos()).sum(),
             latency: histogram(sample.waits),
             failover: histogram(longest.copied().as_slice()),
@@ -64,6 +69,7 @@ impl ServiceFigures {
             timeout_bound: sample.is_timeout_bound.into(),
             unfinished: (sample.ends_without_leader && sample.failovers.last() == longest).into(),
             unfinished_outages: sample.ends_in_outage.into(),
+            restored_quorums: sample.has_healed_permanent_fault.into(),
             failover_seed: seed,
             key_outage: (sample.key_outage.as_nanos(), sample.unavailable_keys, seed),
         };
@@ -72,9 +78,10 @@ impl ServiceFigures {
     }
 
     /// Returns the `BY_SEED` figures of all runs together.
-    pub(crate) fn overall(&self) -> [Option<u64>; 4] {
+    pub(crate) fn overall(&self) -> [Option<u64>; 5] {
         [
             ratio(self.failed, self.succeeded.saturating_add(self.failed), MILLION),
+            ratio(self.succeeded, self.loaded, MILLION * MILLION),
             self.latency.percentile(50),
             self.latency.percentile(99),
             ratio(self.messages, self.succeeded, 1_000),
@@ -93,10 +100,12 @@ impl ServiceFigures {
             (&mut self.succeeded, later.succeeded),
             (&mut self.failed, later.failed),
             (&mut self.messages, later.messages),
+            (&mut self.loaded, later.loaded),
             (&mut self.leaderless, later.leaderless),
             (&mut self.timeout_bound, later.timeout_bound),
             (&mut self.unfinished, later.unfinished),
             (&mut self.unfinished_outages, later.unfinished_outages),
+            (&mut self.restored_quorums, later.restored_quorums),
         ] {
             *count = count.saturating_add(more);
         }
@@ -122,10 +131,12 @@ impl ServiceFigures {
             ("succeeded", self.succeeded),
             ("failed", self.failed),
             ("messages", self.messages),
+            ("time-under-load", self.loaded),
             ("time-without-leader", self.leaderless),
             ("timeout-bound-runs", self.timeout_bound),
             ("unfinished-failovers", self.unfinished),
             ("unfinished-outages", self.unfinished_outages),
+            ("restored-quorums", self.restored_quorums),
         ] {
             json[name] = count.into();
         }

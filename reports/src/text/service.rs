@@ -11,10 +11,10 @@ use crate::results::summary::{Tested, totals};
 
 /// A wider table is split in two, before the column [`FAILOVER`].
 const WIDTH: usize = 132;
-const FAILOVER: usize = 4;
+const FAILOVER: usize = 5;
 
-pub(crate) const HEADS: [&str; 8] =
-    ["succeeded", "p50", "p99", "messages/op", "failover", "max failover", "outage", "max outage"];
+pub(crate) const HEADS: [&str; 9] =
+    ["succeeded", "ops/s", "p50", "p99", "messages/op", "failover", "max failover", "outage", "max outage"];
 
 /// Stands for a figure or a setting that a row lacks.
 pub(crate) const ABSENT: &str = "-";
@@ -49,14 +49,15 @@ fn thousandths(value: u64) -> String {
 }
 
 /// Returns the value and the spread for each of the [`HEADS`]. Either may be empty.
-pub(crate) fn cells(figures: &ServiceFigures) -> [(String, String); 8] {
+pub(crate) fn cells(figures: &ServiceFigures) -> [(String, String); 9] {
     let cell = |value: Option<u64>, spread: Option<u64>, write: fn(u64) -> String| {
         (value.map(write).unwrap_or_default(), spread.map(|spread| format!("±{}", write(spread))).unwrap_or_default())
     };
-    let [failed, p50, p99, messages] = figures.overall();
-    let [of_failed, of_p50, of_p99, of_messages] = figures.by_seed.each_ref().map(|all| all.spread());
+    let [failed, rate, p50, p99, messages] = figures.overall();
+    let [of_failed, of_rate, of_p50, of_p99, of_messages] = figures.by_seed.each_ref().map(|all| all.spread());
     [
         cell(failed.map(|failed| MILLION.saturating_sub(failed)), of_failed, percentage),
+        cell(rate, of_rate, |rate| decimal(rate, 1_000)),
         cell(p50, of_p50, duration),
         cell(p99, of_p99, duration),
         cell(messages, of_messages, thousandths),
@@ -72,7 +73,7 @@ pub(crate) struct Row<'a> {
     pub(crate) configuration: &'a Configuration,
     /// The values of the table's keys.
     pub(crate) values: Vec<String>,
-    pub(crate) cells: [(String, String); 8],
+    pub(crate) cells: [(String, String); 9],
 }
 
 pub(crate) struct ServiceTable<'a> {
@@ -177,6 +178,10 @@ impl<'a> ServiceTable<'a> {
             if figures.unfinished > 0 {
                 let runs = counted(figures.unfinished, "run");
                 notes.push(format!("{runs} ended without a leader, so the failover times are lower bounds"));
+            }
+            if figures.restored_quorums > 0 {
+                let runs = counted(figures.restored_quorums, "run");
+                notes.push(format!("in {runs}, a permanent fault left no quorum, so the heal ended it"));
             }
             if !row.tested.violations.is_empty() && figures.runs() > 0 {
                 notes.push("the figures include runs with violations, which may end early".to_owned());

@@ -14,6 +14,8 @@ pub struct RunSample<'a> {
     pub succeeded: u64,
     /// Those that were given up, were dropped, or were overdue at the end.
     pub failed: u64,
+    /// The time from the first request to the last request or success, or to the end of an outage.
+    pub time_under_load: Span,
     /// The wait of each request.
     pub waits: &'a [Span],
     /// The longest outage.
@@ -30,6 +32,8 @@ pub struct RunSample<'a> {
     pub key_outage: Span,
     /// The number of keys with such an outage.
     pub unavailable_keys: u64,
+    /// Whether the heal has ended a permanent fault, because no quorum was left.
+    pub has_healed_permanent_fault: bool,
 }
 
 /// The periods without a leader.
@@ -102,7 +106,10 @@ impl Waits {
     pub fn sample<S: Spec>(&self, history: &History<S>) -> RunSample<'_> {
         let (outage, timeout) = (self.longest.duration, self.timeout);
         let (key_outage, unavailable_keys) = self.key_outages(history);
+        let latest = history.iter().map(|operation| success(operation).unwrap_or(operation.invoked.at));
+        let end = latest.fold(self.longest.start + outage, Instant::max);
         RunSample {
+            time_under_load: history.first().map_or(Span::ZERO, |first| end.since(first.invoked.at)),
             succeeded: history.iter().filter_map(success).count() as u64,
             failed: self.failed + self.dropped,
             waits: &self.lengths,
@@ -113,6 +120,7 @@ impl Waits {
             ends_without_leader: self.failovers.is_open(),
             key_outage,
             unavailable_keys,
+            has_healed_permanent_fault: self.has_healed_permanent_fault,
         }
     }
 

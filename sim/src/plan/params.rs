@@ -129,7 +129,7 @@ pub static CLIENTS: &[Param] = &[
         name: "workload",
         shape: Shape::Text,
         default: DefaultValue::Value(Literal::Text("kv")),
-        doc: "the workload that clients run",
+        doc: "the workload that clients run; a protocol may have another default",
     },
     Param {
         name: "script",

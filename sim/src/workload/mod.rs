@@ -112,7 +112,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
         params: &[
             KEYS,
             READS,
-            weight("cas", 15, "the percentage of operations that are compare-and-set"),
+            weight("cas", 15, "the percentage of compare-and-sets; a client that knows no value reads instead"),
             weight("delete", 5, "the percentage of operations that are deletes"),
         ],
         build: |args| Box::new(KvMix { keys: keys(args), weights: weights(args, &["cas", "delete"]) }),

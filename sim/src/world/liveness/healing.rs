@@ -69,7 +69,8 @@ impl Core<'_> {
             let core = self.core(&health);
             match self.next_to_heal(&health) {
                 Some(fault) if views.without_quorum(&core).is_some() || self.lacks_former_quorum(&core) => {
-                    self.heal_fault(fault)
+                    self.waits.has_healed_permanent_fault = true;
+                    self.heal_fault(fault);
                 }
                 _ => break (health, core),
             }
