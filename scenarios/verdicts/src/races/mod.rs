@@ -6,6 +6,7 @@
 
 mod result;
 mod rows;
+mod statuses;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -152,8 +153,8 @@ pub enum Verdict {
     /// The same, but the refused request has written to these tables. No serial order shows what
     /// such a refusal may leave: a count of attempts is harmless, and half of an order is not.
     RefusedWithWrites(BTreeSet<String>),
-    /// The state is valid, but only for an order that refuses one of the two successful requests.
-    /// That is harmless for two deletions, and a bug for two payments.
+    /// The state is valid, but only for an order that refuses one of the two successful requests,
+    /// and it does not show which. That is harmless for two deletions, and a bug for two payments.
     Accepted,
     /// No serial order gives the state. These changes lead to it from the closest one.
     WrongState(Changes),
@@ -295,16 +296,8 @@ impl<'a> Specification<'a> {
     /// values, and so cannot excuse it. A new refusal may add any row, so its values matter.
     fn has_wrong_size(&self, trial: &State) -> bool {
         let sizes = |state: &State| self.masks.apply(&state.changes).sizes();
-        let is_valid = |state: &&&State| state.is_complete() || self.successes(state) == self.successes(trial);
+        let is_valid = |state: &&&State| state.is_complete() || self.has_same_requests(state, trial);
         !self.has_new_refusal(trial) && self.states.iter().filter(is_valid).all(|state| sizes(state) != sizes(trial))
-    }
-
-    /// Returns whether a request is refused without an error, unlike in any serial order.
-    fn has_new_refusal(&self, trial: &State) -> bool {
-        let own = self.successes(trial);
-        own != [true; 2]
-            && !trial.statuses.iter().any(|status| status.is_error())
-            && !self.states.iter().any(|state| state.is_complete() && self.successes(state) == own)
     }
 
     /// Returns whether a serial order changes data that the user does not ignore.
@@ -333,19 +326,6 @@ impl<'a> Specification<'a> {
         Ok(())
     }
 
-    /// Returns which requests have succeeded. A form redirects after a success, and returns itself
-    /// after a conflict, so a class of status that no serial success has is a refusal too.
-    fn successes(&self, state: &State) -> [bool; 2] {
-        let is_redirect = |status: Status| matches!(status, Status::Code(300..));
-        self.unordered([0, 1].map(|index| {
-            let copies = if self.race.is_symmetric { 0..=1 } else { index..=index };
-            let serial = self.states.iter().flat_map(|serial| &serial.statuses[copies.clone()]);
-            let usual = Vec::from_iter(serial.copied().filter(|status| status.is_success()).map(is_redirect));
-            let own = state.statuses[index];
-            own.is_success() && (usual.is_empty() || usual.contains(&is_redirect(own)))
-        }))
-    }
-
     /// Returns the tables that differ from the state without the refused requests, if a partial
     /// execution of those explains the trial. A refusal that a serial order has too is specified.
     fn writes_of_refusal(&self, trial: &State) -> Option<BTreeSet<String>> {
@@ -368,21 +348,21 @@ impl<'a> Specification<'a> {
         }
     }
 
-    /// The two copies of one request are interchangeable.
-    fn unordered(&self, [one, other]: [bool; 2]) -> [bool; 2] {
-        if self.race.is_symmetric { [one || other, one && other] } else { [one, other] }
-    }
-
     /// A request that has failed may count as not executed, but one that has succeeded may not.
     fn compare(&self, trial: &State) -> Verdict {
         let own = self.masks.apply(&trial.changes);
         let successes = |state: &State| self.successes(state);
         let serial = self.states.iter().copied();
         let equal = Vec::from_iter(serial.clone().filter(|state| self.masks.apply(&state.changes) == own));
-        if !equal.iter().any(|state| state.is_complete() || successes(state) == successes(trial)) {
+        let is_valid = |state: &&State| match state.is_complete() {
+            true => !self.lacks_success(state, trial),
+            false => self.has_same_requests(state, trial),
+        };
+        if !equal.iter().any(is_valid) {
             let distance =
                 |state: &State| (successes(state) != successes(trial), own.since(&self.masks.apply(&state.changes)));
-            let candidates = serial.filter(|state| state.is_complete() || successes(state) == successes(trial));
+            let candidates = serial.filter(|state| state.is_complete() || is_valid(state));
+            let candidates = candidates.filter(|state| !equal.contains(state));
             let closest = candidates.map(distance).min_by_key(|(differs, changes)| (*differs, changes.cells().len()));
             return closest.map_or(Verdict::Undecided, |(_, changes)| Verdict::WrongState(changes));
         }

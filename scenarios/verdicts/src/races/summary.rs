@@ -41,7 +41,10 @@ impl Race {
             successes[*index] && has_effect && without.as_ref() == Some(&own)
         };
         // A later request may overwrite an earlier one.
-        let is_serial = serial.iter().any(|state| state.is_complete() && rows(state) == own);
-        (0..2).find(is_lost).filter(|_| !is_serial)
+        let is_overwritten = |index: &usize| {
+            let is_accepted = |state: &State| self.is_symmetric || state.statuses[*index].is_success();
+            serial.iter().any(|state| state.is_complete() && is_accepted(state) && rows(state) == own)
+        };
+        (0..2).find(|index| is_lost(index) && !is_overwritten(index))
     }
 }

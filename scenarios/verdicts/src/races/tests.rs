@@ -203,6 +203,38 @@ fn a_double_spend_is_no_refusal_and_an_expired_request_no_pass() {
 }
 
 #[test]
+fn two_successes_are_wrong_if_the_tables_show_only_one_of_them() {
+    // The second request of each order is refused.
+    let judged = |rows: [&'static str; 2], own| {
+        let race = Race { is_symmetric: false, ..twice([200, 200], own) };
+        let (verdict, masks, results) = execute(&race, true, |control| {
+            let Serial(first, _) = control else { return None };
+            Some(Vec::from([0, 409].map(|last| state(if first == 0 { [200, last] } else { [last, 200] }, rows[first]))))
+        });
+        (verdict, race.lost_request("s", &masks, &results))
+    };
+    let seats = ["+s owner=a", "+s owner=b"];
+    let wrong = |rows| Verdict::WrongState(state([0, 0], rows).changes);
+    assert_eq!(judged(seats, seats[0]), (wrong("+s owner=a; -s owner=b"), Some(1)));
+    assert_eq!(judged(seats, seats[1]), (wrong("+s owner=b; -s owner=a"), Some(0)));
+    assert_eq!(judged(["-s id=1"; 2], "-s id=1"), (Verdict::Accepted, None));
+}
+
+#[test]
+fn a_request_that_is_refused_even_alone_must_keep_its_writes() {
+    let attempts = |count: u8| format!("-u n=0; +u n={count}");
+    let orders = vec![state([401, 0], &attempts(1)), state([401, 401], &attempts(2))];
+    let judged = |second, count| {
+        let race = Race { recorded: Status::Code(401), ..twice([401, second], &attempts(count)) };
+        judge(&race, |control| matches!(control, Serial(..)).then(|| orders.clone()))
+    };
+    assert_eq!(judged(401, 1).0, Verdict::WrongState(state([0, 0], "-u n=2; +u n=1").changes));
+    assert_eq!(judged(401, 2).0, Verdict::Serializable(PASS));
+    assert_eq!(judged(429, 1).0, Verdict::Refused);
+    assert!(is_wrong(judged(429, 0)));
+}
+
+#[test]
 fn new_numbers_and_their_references_are_masked_without_a_variation() {
     let references =
         [("l.parent", "orders"), ("l.seat", "seats")].map(|(one, table)| (one.to_owned(), table.to_owned()));
