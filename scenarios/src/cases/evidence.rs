@@ -95,10 +95,10 @@ impl Variations<'_> {
         report: Option<&RequestReport>,
     ) -> Observation {
         let run = &attempt.run;
-        // The harsher faults of a pattern may show other defects, which are left to a hunt.
         if variation == Variation::Patterns && !self.is_reproduced_by(attempt) {
-            // Another cause may only be a new wording of the recorded one.
-            if has_signature(run, &self.recorded.signature) {
+            // Its harsher faults may show another defect, or the recorded one in a new form, such
+            // as a hang instead of an exit.
+            if attempt.failure().is_some() {
                 return Observation::Unclear;
             }
             let evidence = Evidence {

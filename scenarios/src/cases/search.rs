@@ -61,7 +61,7 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     let is_valid = variations.sample(&mut search, runner, &mut |scenario, next, observation| {
         acted = acted.max(effective_faults(&next.run));
         if observation == Observation::Unclear && unclear_cause.is_none() {
-            unclear_cause.clone_from(&next.cause);
+            unclear_cause = next.cause.clone().or_else(|| next.failure().map(|failure| failure.signature));
         }
         if is_final(Some(observation)) || (observation == Observation::OtherFailure && attempt.failure().is_none()) {
             (attempt, varied) = (next, Some(scenario));
@@ -125,7 +125,7 @@ pub(super) fn explain(doubt: Doubt, variations: Variations<'_>) -> (String, Vec<
             Some("a new hunt says which; if the data is harmless, name it in `ignore-races`".to_owned()),
         ),
         Doubt::Unclear if !case.is_request_trial() => (
-            "no variation has the recorded failure, but one has a similar failure",
+            "no variation has the recorded failure, but one fails in another way",
             Some("a new hunt shows whether that is another bug".to_owned()),
         ),
         Doubt::Unclear => (
