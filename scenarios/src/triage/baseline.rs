@@ -1,5 +1,7 @@
 //! The option `--known`: the failures that a report compares its own with.
 
+use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -30,7 +32,7 @@ impl Baseline {
     pub(crate) fn read(&self, report: &Report, tables: &Tables) -> Result<Option<Vec<KnownFailure>>, LoadError> {
         let is_needed = report.report.is_some() || !self.known.is_empty();
         let default = Some(PathBuf::from(REGRESSIONS)).filter(|path| path.is_dir() && is_needed);
-        let mut failures = None::<Vec<KnownFailure>>;
+        let (mut failures, mut seen) = (None::<Vec<KnownFailure>>, BTreeSet::new());
         for path in self.known.iter().chain(&default) {
             let failures = failures.get_or_insert_default();
             let files = match path.is_dir().then(|| find(std::slice::from_ref(path), tables)) {
@@ -39,6 +41,10 @@ impl Baseline {
                 Some(found) => found.map(|(files, _)| files).unwrap_or_default(),
             };
             for file in &files {
+                // `--known` often names the default directory.
+                if !seen.insert(fs::canonicalize(file).unwrap_or_else(|_| file.clone())) {
+                    continue;
+                }
                 match read_file(file, path.is_dir()) {
                     Ok(more) => failures.extend(more),
                     // The default directory must not prevent the run.

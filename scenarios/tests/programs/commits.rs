@@ -210,7 +210,8 @@ fn the_gate_says_why_a_case_waives_no_failure() {
         let mut repository = Repository::new(&format!("gate-{code}"), &[code], Some(1), 0);
         repository.tests[1].0 = "tallies".to_owned();
         let gate = ["test", "--from=0", "--runs=9", "--fail-fast", "--known", CASE, "--", "sh", "tests.sh"];
-        assert_has(&repository.check_out().expect(&gate, 1), &[advice]);
+        let report = repository.check_out().expect(&gate, 1);
+        assert_eq!(report.matches(advice).count(), 1, "{report}");
     }
 }
 
@@ -296,4 +297,17 @@ fn a_partial_fix_fails_another_pattern() {
 fn a_crash_that_becomes_a_failed_test_is_not_fixed() {
     let mut repository = Repository::new("wrong-count", &["aborts"], Some(1), 0);
     repository.expect("undecided", |it| it.code.clear());
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_pattern_that_hangs_instead_of_crashing_is_not_fixed() {
+    let project = lease("hang");
+    edit(&project, "s.toml", "'1'", "'14'");
+    edit(&project, "s.toml", "'lease'", "'draft'");
+    edit(&project, "lease.sh", "exit 1", "exec sleep 99999");
+    assert_has(&project.expect(&["regress", "run"], 3), &["fails in another way", "app has not become ready"]);
+    project.expect(&["regress", "refresh", "--accept=diverged"], 0);
+    edit(&project, "lease.sh", "exec sleep 99999; }", "exit 1; }");
+    assert_has(&project.expect(&["regress", "run"], 1), &["fails again"]);
 }
