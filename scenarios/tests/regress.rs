@@ -143,6 +143,17 @@ fn a_case_that_goes_the_same_way_is_brought_up_to_date_and_nothing_else_in_it_ch
 }
 
 #[test]
+fn a_refresh_keeps_the_line_ends_of_windows() {
+    let (path, case) = kept("line-ends");
+    let original = text(&path).replace('\n', "\r\n");
+    let edited = original.replace("version = \"", "version = \"0.0.").replace("[expect]", "[expect] # still open");
+    std::fs::write(&path, edited).expect("a file");
+    let renewed = shaketable(&["regress", "refresh", &case]);
+    assert_eq!(renewed.code, Some(0), "{}{}", renewed.stdout, renewed.stderr);
+    assert_eq!(text(&path), original);
+}
+
+#[test]
 fn another_timeout_is_no_fix_before_or_after_the_real_one() {
     let directory = folder("retimed");
     let (path, dir) = (directory.join("kept/case.toml"), directory.to_str().expect("text"));

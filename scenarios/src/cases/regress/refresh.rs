@@ -200,7 +200,10 @@ fn as_planned(planned: &[PlannedFault], run: &Run<AnyService>) -> Vec<InjectedFa
 /// Replaces the tables `[expect]` and `[recorded]`, and keeps the text before them as it is.
 /// Returns `None` if they are not the last tables.
 fn replace_record(text: &str, tables: &str) -> Option<String> {
-    let start = text.find("\n[expect]\n")?;
-    let headers: Vec<&str> = text[start..].lines().filter(|line| line.starts_with('[')).collect();
-    (headers == ["[expect]", "[recorded]"]).then(|| format!("{}{tables}", &text[..start]))
+    let start = text.find("\n[expect]")?;
+    let headers = text[start..].lines().filter(|line| line.starts_with('['));
+    let names: Vec<&str> = headers.filter_map(|line| line.split_inclusive(']').next()).collect();
+    // Git on Windows checks files out with CRLF.
+    let (kept, line_end) = text[..start].strip_suffix('\r').map_or((&text[..start], "\n"), |kept| (kept, "\r\n"));
+    (names == ["[expect]", "[recorded]"]).then(|| format!("{kept}{}", tables.replace('\n', line_end)))
 }
