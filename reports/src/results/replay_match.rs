@@ -58,7 +58,7 @@ impl Faithful {
     pub(crate) fn brief(&self) -> String {
         match self {
             Faithful::Exactly => "exactly".to_owned(),
-            Faithful::ByMeaning(matches) => matches.shares(),
+            Faithful::ByMeaning(matches) => matches.shares().unwrap_or_else(|| "nothing to compare".to_owned()),
             Faithful::Unknown => "unknown".to_owned(),
         }
     }
@@ -67,7 +67,10 @@ impl Faithful {
     pub(crate) fn sentence(&self) -> String {
         match self {
             Faithful::Exactly => "exact: the digest matches the recorded one".to_owned(),
-            Faithful::ByMeaning(matches) => format!("semantic: {} reproduced", matches.shares()),
+            Faithful::ByMeaning(matches) => match matches.shares() {
+                Some(shares) => format!("semantic: {shares} reproduced"),
+                None => "semantic: nothing to compare".to_owned(),
+            },
             Faithful::Unknown => "unknown: the case has no recording to compare with".to_owned(),
         }
     }
@@ -104,7 +107,7 @@ impl Matches {
 
     /// The shares `3 of 3 faults, 2 of 2 operations, 99 of 99 messages`, without kinds of which
     /// nothing was recorded.
-    fn shares(&self) -> String {
+    fn shares(&self) -> Option<String> {
         let share = |share: &Share, noun| {
             (share.of > 0).then(|| format!("{} of {}", grouped(share.met), counted(share.of, noun)))
         };
@@ -113,6 +116,6 @@ impl Matches {
                 .into_iter()
                 .flatten()
                 .collect();
-        if shares.is_empty() { "nothing to compare".to_owned() } else { shares.join(", ") }
+        (!shares.is_empty()).then(|| shares.join(", "))
     }
 }
