@@ -101,9 +101,30 @@ fn a_flaky_test_hides_no_finding_in_a_later_one() {
 }
 
 #[test]
+fn a_flaky_test_that_fails_the_control_hides_no_finding() {
+    // It fails whenever the fault has delayed the first test, and in some seeds without it.
+    let timed = "t adds 'date +%s%N >/tmp/start; post /add/b'";
+    let flaky = format!("t tosses '[ $(($(date +%s%N) - $(cat /tmp/start))) -lt 150000000 ] && {COIN}'");
+    let fault = "\n[[fault]]\nlose-response = { node = 'api', request = 'POST /add/b', at = '0s' }";
+    for (name, runner) in [("named", ""), ("marked", MARKS)] {
+        let project = project(&format!("flaky-control-{name}"), &[runner, timed, &flaky, "t counts 'is b 1'"]);
+        file(&project.0, "s.toml", &format!("{SUITE}{fault}"));
+        for seed in 1..3 {
+            assert_has(&project.json(&format!("run s.toml --seed={seed}"), 1).to_string(), &["counts` fails when"]);
+        }
+    }
+}
+
+#[test]
 fn a_fault_that_only_ends_the_setup_tests_nothing() {
     let project = project("setup-write", &["trap - EXIT; TRIES=1 post /set/a?5 || exit 1", "t reads 'is a 5'"]);
     assert_has(&hunt(&project, &without("patterns"), "--from=0 --runs=9", 4).to_string(), &["setup-writes"]);
+}
+
+#[test]
+fn the_totals_fail_a_suite_whose_marks_and_exit_status_are_lost() {
+    let totals = "post /add/b; is b 1; echo \"seeding.\n1 runs, 1 assertions, $? failures\"";
+    hunt(&project("only-totals", &[totals]), &without("patterns"), "--from=0 --runs=9", 1);
 }
 
 #[test]

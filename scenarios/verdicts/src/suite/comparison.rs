@@ -97,6 +97,24 @@ impl<'a> Comparison<'a> {
         self.control.filter(|control| self.faults[index].loses_response && control.hits[index])?.start.as_ref()
     }
 
+    /// Returns the failed tests that may hide the true witness of a sole fault. Those that are
+    /// flaky must be excluded.
+    pub fn obstacles(self) -> Vec<Test> {
+        let ([fault], Step::Done(judgements)) = (self.faults, self.step()) else { return Vec::new() };
+        let (Some(refusal), Some(reported)) = (self.refusal(0), &judgements[0].witness) else { return Vec::new() };
+        let passes_refusal = |test: &Test| self.baseline.status(test, refusal) == Status::Passed;
+        let mut witnesses = self.baseline.new_failures(self.start);
+        witnesses.retain(passes_refusal);
+        if judgements[0].observation != Observation::Failed {
+            let may_have_recovered = !witnesses.is_empty() && fault.tests.iter().any(passes_refusal);
+            return if may_have_recovered { self.baseline.new_failures(refusal) } else { Vec::new() };
+        }
+        // The failure stands, but a replay must name the same test as the hunt has confirmed.
+        let is_caller = fault.tests.iter().all(|test| test == reported);
+        let has_rival = witnesses.iter().any(|test| test != reported && !fault.tests.contains(test));
+        Vec::from_iter((has_rival && !is_caller).then(|| reported.clone()))
+    }
+
     /// Judges a fault by the tests that may have made its request.
     fn own_tests(self, index: usize) -> Judgement {
         let Fault { tests, has_hit, .. } = &self.faults[index];

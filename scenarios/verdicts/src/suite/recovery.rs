@@ -94,9 +94,12 @@ impl Recovery {
         let repeated = if failing.is_empty() { &[] } else { self.result_of(Control::Repeated)? };
         let is_repeatable = |test: &Test| !repeated.is_empty() && always_passes(test, repeated);
         let (failed, unrepeatable): (Vec<_>, Vec<_>) = failing.into_iter().partition(is_repeatable);
-        let finding = match last.witness(&failed) {
+        let restarted = if failed.is_empty() { &[] } else { self.result_of(Control::Restarted)? };
+        // A test that has left its data behind must not hide one that shows a violation.
+        let cured = Vec::from_iter(failed.iter().filter(|test| ever_passes(test, restarted)).cloned());
+        let finding = match last.witness(&cured).or_else(|| last.witness(&failed)) {
             None => None,
-            Some(test) if ever_passes(&test, self.result_of(Control::Restarted)?) => Some((test, Reason::NeedsRestart)),
+            Some(test) if cured.contains(&test) => Some((test, Reason::NeedsRestart)),
             Some(test) if tests.iter().all(|it| always_passes(it, &self.load)) => Some((test, Reason::Damaged)),
             Some(test) => Some((test, Reason::Unclear)),
         };

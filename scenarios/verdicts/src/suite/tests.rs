@@ -97,6 +97,29 @@ fn a_single_fault_is_judged_by_the_whole_suite() {
 }
 
 #[test]
+fn a_failed_test_is_an_obstacle_only_if_it_may_hide_a_finding() {
+    for (baseline, lost, refused, obstacles) in [
+        ("...0", ".F.1", "..F1", "2"),
+        ("...0", ".FF1", ".F.1", "1"),
+        ("...0", ".FF1", "...0", "1"),
+        ("...0", "FF.1", "...0", ""),
+        ("...0", ".F.1", "...0", ""),
+        ("...0", ".F.1", ".F.1", ""),
+        ("...0", ".F.1", "F..1", ""),
+        ("...0", "EF.1", "E.F1", ""),
+        (".,.0", "FF.1", "F..1", "0"),
+        (".,.0", ".FF1", ".F.1", "1"),
+        (".,.0", ".FF1", "...0", "1"),
+        (".,.0", "FF.1", "...0", ""),
+    ] {
+        let (faults, baseline) = ([lost_response(baseline, 0)], start(baseline));
+        let control = Some(&Control { start: Some(start(refused)), hits: vec![true] });
+        let comparison = Comparison { baseline: Baseline(&baseline), start: &start(lost), faults: &faults, control };
+        assert_eq!(comparison.obstacles(), tests(obstacles), "{lost} {refused}");
+    }
+}
+
+#[test]
 fn only_a_lost_response_that_has_hit_can_fail() {
     let judge = |fault, lost| compare(".0", &[fault], lost, "")[0].observation;
     let fault = || lost_response(".0", 0);
@@ -216,6 +239,7 @@ fn a_failure_after_the_heal_is_a_violation_only_if_no_test_can_have_caused_it() 
         ("EE1", ".F1", &["..0", "..0 .F1"], ["0", "1", ""], None),
         ("EE1", ".F1", &["..0", ""], ["0", "1", ""], None),
         ("EE1", ".F1", &["..0", "..0 ..0", "EE1 ..0"], ["0", "", "1"], Some(Reason::NeedsRestart)),
+        ("EE1", "FF1", &["..0", "..0", "F.1"], ["", "", "01"], Some(Reason::NeedsRestart)),
         ("EE1", ".s0", &["..0", "..0", "..0"], ["0", "", "1"], Some(Reason::NeedsRestart)),
         ("EE1", "..1", &["..0", "..0", "..0"], ["01", "", "W"], Some(Reason::NeedsRestart)),
         ("1", "F1", &["0", "0", "0"], ["", "", "W"], Some(Reason::NeedsRestart)),
@@ -228,7 +252,7 @@ fn a_failure_after_the_heal_is_a_violation_only_if_no_test_can_have_caused_it() 
             recovery.record(starts(result));
         }
         let [passed, unrepeatable, failed] = lists.map(tests);
-        let finding = failed.first().cloned().zip(reason);
+        let finding = failed.last().cloned().zip(reason);
         assert_eq!(recovery.step(), Step::Done(Recovered { passed, unrepeatable, failed, finding }), "{checks}");
     }
 }

@@ -39,10 +39,15 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         for (fault, hit) in faults.iter_mut().zip(&hits).skip(1).filter(|_| run.is_suite_disabled()) {
             fault.is_displaced = hit.is_some_and(|hit| !requests.contexts.contains(&hit.context));
         }
-        let Step::Done(mut judgements) =
-            (Comparison { baseline, start, faults: &faults, control: control.as_ref() }).step()
-        else {
-            control = Some(run.with_refusals(&hits, &aligned)?);
+        let comparison = Comparison { baseline, start, faults: &faults, control: control.as_ref() };
+        let Step::Done(mut judgements) = comparison.step() else {
+            let (refusals, refused) = run.with_refusals(&hits, &aligned)?;
+            let obstacles = Comparison { control: Some(&refusals), ..comparison }.obstacles();
+            if let Some(refused) = refused {
+                let flaky = run.flaky_obstacles(obstacles, [&refused, attempt], &calm)?;
+                flaky.iter().for_each(|test| without_faults.exclude(test));
+            }
+            control = Some(refusals);
             continue;
         };
         if is_ambiguous && run.is_suite_disabled() {
@@ -136,16 +141,15 @@ impl Examination<'_> {
         &mut self,
         hits: &[Option<&Hit>],
         aligned: &dyn Fn(&Attempt) -> Attempt,
-    ) -> Result<Control, Cancelled> {
+    ) -> Result<(Control, Option<Attempt>), Cancelled> {
         let outcome = self.execute(self.with_replaced_faults(LOSE_RESPONSE, REFUSE_REQUEST), self.args())?;
         let observed = Observed::of(&outcome.diagnosis);
         let refused = observed.map_or(&[][..], |observed| &observed.requests.hits);
         let is_refused =
             |hit: &Hit| refused.iter().any(|it| (it.fault, &it.after_test) == (hit.fault, &hit.after_test));
-        Ok(Control {
-            start: observed.and_then(|observed| observed.attempts.first()).map(|attempt| aligned(attempt).start()),
-            hits: hits.iter().map(|hit| hit.is_some_and(is_refused)).collect(),
-        })
+        let attempt = observed.and_then(|observed| observed.attempts.first()).map(aligned);
+        let hits = hits.iter().map(|hit| hit.is_some_and(is_refused)).collect();
+        Ok((Control { start: attempt.as_ref().map(Attempt::start), hits }, attempt))
     }
 }
 

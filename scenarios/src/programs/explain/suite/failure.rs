@@ -21,6 +21,7 @@ static CONNECTION_ERROR: LazyLock<Regex> = LazyLock::new(|| {
         r"(?i:connection (?:is |was |has been )?(?:reset|refused|closed|lost|aborted|terminated|ended|broken|error))",
         r"(?i:closed (?:the|network) connection|lost connection|bad connection|conn closed|server disconnected)",
         r"server has gone away|reading greeting packet|EOFError|NotConnected|MongoNetworkError",
+        r"socket error on read|read error on connection|Redis server .*went away", // phpredis
         r"(?i:broken pipe|socket hang up|socket closed|other side closed|fetch failed|stream isn't writeable)",
     ];
     Regex::new(&phrases.join("|")).expect("the pattern is valid")
@@ -111,6 +112,7 @@ mod tests {
     fn the_totals_of_a_runner_are_not_its_message() {
         for (before, message, after) in [
             ("1) LockTest::testLock", "PDOException: MySQL server has gone away", "ERRORS!\nTests: 3, Assertions: 2"),
+            ("1) ShopTest::testPay", "RedisException: socket error on read socket", "Tests: 3, Assertions: 2"),
             ("  1) Error:\nTube#test_put:", "EOFError: end of file", "20 runs, 20 assertions, 0 failures"),
         ] {
             let report: Vec<String> = format!("{before}\n{message}\n\n{after}").lines().map(String::from).collect();

@@ -50,6 +50,13 @@ static EXCEPTIONS: LazyLock<[Form; 4]> = LazyLock::new(|| {
     ])
 });
 
+/// Forms that are read only in the report on one test, because stored causes depend on `FORMS`.
+static REPORTS: LazyLock<[Form; 1]> = LazyLock::new(|| {
+    // RSpec, also with several lines of source code or several failures
+    let source = r"^ +(?:\d+\.1\) )?Failure/Error:(?: .*\n|\n(?: +\S.*\n)+)";
+    forms([("Failure/Error:", &format!(r"{source}(?: *\n)*(?: +[\w:]+:\n)? +(\S.*)"))])
+});
+
 /// Returns the index of a message's line, and the message.
 fn last_match(forms: &[Form], output: &[&str]) -> Option<(usize, String)> {
     let text = output.join("\n") + "\n";
@@ -60,6 +67,19 @@ fn last_match(forms: &[Form], output: &[&str]) -> Option<(usize, String)> {
 
 pub(super) fn find(output: &[&str]) -> Option<(usize, String)> {
     last_match(&*FORMS, output).or_else(|| go_test(output))
+}
+
+/// The same for the report on one test.
+pub(super) fn in_report(report: &[&str]) -> Option<(usize, String)> {
+    last_match(&*REPORTS, report).or_else(|| minitest_diff(report)).or_else(|| find(report))
+}
+
+/// Returns the changed lines of the diff that Minitest prints instead of long values.
+fn minitest_diff(report: &[&str]) -> Option<(usize, String)> {
+    let lines = report.strip_prefix(&["--- expected"])?.iter().skip(1).map(|line| line.trim());
+    // Comments state the encodings of strings.
+    let changes = Vec::from_iter(lines.filter(|line| line.starts_with(['-', '+']) && !line[1..].starts_with("# ")));
+    Some((0, format!("expected (-) and actual (+) differ: {}", changes.join(" "))))
 }
 
 pub(super) fn exception(report: &[&str]) -> Option<(usize, String)> {

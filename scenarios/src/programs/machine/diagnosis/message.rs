@@ -84,7 +84,7 @@ fn without_epilogue<'a>(output: &[&'a str]) -> Vec<&'a str> {
 
 /// Returns the message in a runner's report on a single test. Some runners indent all of it.
 pub(in crate::programs) fn of_report(report: &[&str]) -> Option<String> {
-    let known = forms::find(report).or_else(|| marked(report)).or_else(|| forms::exception(report));
+    let known = forms::in_report(report).or_else(|| marked(report)).or_else(|| forms::exception(report));
     let report = &without_epilogue(report);
     let first = || report.iter().find(|line| line.contains(char::is_alphanumeric)).map(|line| (*line).to_owned());
     known.or_else(|| last_statement(report)).map(|(_, message)| message).or_else(first).map(|it| it.trim().to_owned())

@@ -113,7 +113,10 @@ impl SuiteLog {
 
     pub(super) fn on_exit(&mut self, has_succeeded: bool, now: Instant) {
         if let Some(Running { reader, start, expiry, .. }) = self.running.take() {
+            let has_counted_failure = reader.has_counted_failure;
             let (results, tail) = reader.finish();
+            // A pipe can hide both the marks and the exit status, so that only the totals remain.
+            let has_succeeded = has_succeeded && !(results.is_empty() && has_counted_failure);
             self.attempts.push(Attempt { results, tail, has_succeeded, duration: now.since(start), expiry });
         }
     }

@@ -26,6 +26,10 @@ static TOTALS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     ])
 });
 
+/// The part of such a line that counts failures.
+static FAILURES: LazyLock<[Regex; 1]> =
+    LazyLock::new(|| patterns([r", (?:[1-9]\d* (?:failure|error)|(?:Failures|Errors): [1-9])"]));
+
 /// The headings of lists of reports, with their kind. Minitest has one for each report.
 static LISTS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
     patterns([
@@ -40,7 +44,7 @@ static TITLES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
     patterns([
         r"^(\S.*#test_.*?)(?: \[.*:\d+\])?:?$",                       // Minitest
         r"^\d+\) (\S+::\w+(?: with data set (?:#\d+|\x22.*?\x22))?)", // PHPUnit
-        r"^  \d+\) (\S.*? is expected (?:not )?to \w+|\S.*)",         // RSpec
+        r"^  \d+\) (\S.*? is expected (?:not )?to \S+|\S.*)",         // RSpec
         r"^_+ (?:ERROR at \w+ of )?([^_ ].*?) _+$",                   // pytest
     ])
 });
@@ -119,11 +123,17 @@ impl Marks {
         } else if let Some(Report { lines, .. }) = self.reports.last_mut().filter(|_| self.is_in_report) {
             match lines.last_mut() {
                 Some(expected) if line.starts_with("  Actual: ") => *expected += &line.replacen("  A", ", a", 1),
-                Some(expected) if line.trim_start().starts_with("got: ") => *expected += &format!(", {}", line.trim()),
+                Some(expected) if is_actual_value(expected, line) => *expected += &format!(", {}", line.trim()),
                 _ => keep(lines, line),
             }
         }
     }
+}
+
+/// Returns whether RSpec continues the line of an expected value with the actual one.
+fn is_actual_value(previous: &str, line: &str) -> bool {
+    let starts = |line: &str, start: &str| line.starts_with(' ') && line.trim_start().starts_with(start);
+    starts(previous, "expected") && ["got", "actual collection"].iter().any(|start| starts(line, start))
 }
 
 fn status(mark: char) -> Status {
@@ -179,6 +189,7 @@ impl Reader {
                 take(&mut marks.late).chars().for_each(|mark| self.add_mark(mark, None, after));
                 self.tail = tail;
             }
+            self.has_counted_failure |= FAILURES[0].is_match(line);
             self.end_runner(total.parse().ok());
         } else if let Some(row) = first_group(&*MARKS, line).filter(|_| marks.late.len() < MAX_TESTS) {
             marks.late += row;

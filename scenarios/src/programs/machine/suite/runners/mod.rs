@@ -153,6 +153,8 @@ pub(super) struct Reader {
     is_repeating: bool,
     reads_marks: bool,
     marks: Marks,
+    /// Whether the totals of a runner with marks have counted a failure.
+    pub(super) has_counted_failure: bool,
     /// The project's own path, with a final slash. Names must be the same in every clone.
     project: Option<String>,
 }

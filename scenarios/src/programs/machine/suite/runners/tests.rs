@@ -106,6 +106,23 @@ fn the_values_of_rspec_are_in_its_message_and_not_in_a_generated_title() {
 }
 
 #[test]
+fn a_message_is_neither_source_code_nor_a_heading() {
+    let rspec = |report: &str| format!("F¦\nFailures:\n\n  1) pays\n     {report}\n     # a.rb\n1 example, 1 failure");
+    let part = |got: u8| format!("\n\n     1.{got}) Failure/Error: eq 0\n\n      expected: 0\n           got: {got}");
+    let diff = "--- expected\n+++ actual\n@@ -1 +1 @@\n-[1]\n+[1, 1]\n\n1 runs, 1 assertions, 1 failures";
+    for (output, expected) in [
+        (rspec("Failure/Error:\n       expect {\n       }.to change\n\n       it changed by 2"), "it changed by 2"),
+        (rspec(&format!("Got 2 failures:{}{}", part(1), part(2))), "expected: 0, got: 1"),
+        (rspec("Failure/Error: be true\n\n       expected true\n            got false"), "expected true, got false"),
+        (format!("F¦\nFailure:\nShop#test_a [a.rb:4]:\n{diff}"), "expected (-) and actual (+) differ: -[1] +[1, 1]"),
+    ] {
+        let results = results(&output);
+        let details: Vec<&str> = results[0].details.iter().map(String::as_str).collect();
+        assert_eq!(message::of_report(&details).as_deref(), Some(expected));
+    }
+}
+
+#[test]
 fn whole_rows_of_marks_count_only_if_the_totals_agree() {
     assert_eq!(statuses(&sample("rspec")), "PF");
     assert_eq!(statuses(&results("..  2 / 3 ( 66%)\nS   3 / 3 (100%)\nTests: 3, Assertions: 2")), "PPS");
