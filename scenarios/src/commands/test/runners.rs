@@ -1,9 +1,9 @@
-//! Makes known test runners print each result, and run one test at a time.
+//! Makes known test runners print each result, run one test at a time, and continue after a failure.
 
 use std::path::Path;
 
 /// Each runner with its options. A group is omitted if the command has one of its conflicts.
-const OPTIONS: [(&str, &[&str], &[&str]); 13] = [
+const OPTIONS: [(&str, &[&str], &[&str]); 14] = [
     ("unittest", &["-v"], &["--verbose"]),
     ("manage.py", &["--verbosity=2"], &["--verbosity", "-v", "-v0", "-v1", "-v2", "-v3"]),
     ("jest", &["--verbose"], &[]),
@@ -12,6 +12,7 @@ const OPTIONS: [(&str, &[&str], &[&str]); 13] = [
     ("vitest", &["--no-file-parallelism"], &[]),
     ("mocha", &["--reporter=tap"], &["--reporter", "-R"]),
     ("rspec", &["--format=progress"], &["--format", "-f", "-fp", "-fd"]),
+    ("rspec", &["--no-fail-fast"], &["--"]),
     ("ava", &["--tap"], &["-t"]),
     ("ava", &["--serial"], &["-s"]),
     (GO_BINARY, &["-test.v"], &[]),
@@ -27,11 +28,12 @@ const RUST_BINARY: &str = "deps/NAME";
 const VARIABLES: [(&[&str], &str, &str); 5] = [
     // pytest's own tracebacks parse the source of every frame, which takes longer than most tests.
     // Uncaptured output would run into the results.
+    // With `-x` in a project's settings, a failing test would hide all later ones.
     // The cache of a native run could change the order of the tests.
     (
         &["pytest", "unittest"],
         "PYTEST_ADDOPTS",
-        "--verbosity=1 --tb=native --capture=fd -o cache_dir=/tmp/pytest-cache",
+        "--verbosity=1 --tb=native --capture=fd --maxfail=0 -o cache_dir=/tmp/pytest-cache",
     ),
     (&["pytest", "unittest", "manage.py"], "PYTHONDONTWRITEBYTECODE", "1"),
     // The simulator has no package index.
@@ -53,6 +55,11 @@ fn runner(word: &str, is_first: bool) -> &str {
 
 fn has_option(command: &[String], option: &str) -> bool {
     command.iter().any(|word| word == option || word.split('=').next() == Some(option))
+}
+
+/// Returns whether a word may be a group of short options with this one, such as `-vx`.
+fn has_flag(word: &str, flag: char) -> bool {
+    word.strip_prefix('-').is_some_and(|flags| !flags.starts_with('-') && flags.contains(flag))
 }
 
 /// Appends the options for the runner that a script of `package.json` ends with.
@@ -91,6 +98,8 @@ pub(super) fn verbose<'a>(command: &[String]) -> (Vec<String>, Vec<(&'a str, Str
         let has = |short, long| command.iter().any(|word| word.starts_with(short)) || has_option(command, long);
         words.extend(has("-q", "--quiet").then(|| "--verbosity=1".to_owned()));
         words.extend(has("-n", "--numprocesses").then(|| "--numprocesses=0".to_owned()));
+        let stops = |word: &String| word.starts_with("--maxfail") || word == "--exitfirst" || has_flag(word, 'x');
+        words.extend(command.iter().any(stops).then(|| "--maxfail=0".to_owned()));
     }
     let is_used = |users: &[&str]| users.iter().any(|user| runners.contains(user));
     let is_unknown = words == command && !VARIABLES.iter().any(|(users, ..)| is_used(users));
@@ -128,7 +137,9 @@ mod tests {
         assert_eq!(completed("python3 -m unittest a"), "python3 -m unittest a -v");
         assert_eq!(completed("uv run pytest -q -n 2"), "uv run pytest -q -n 2 --verbosity=1 --numprocesses=0");
         assert_eq!(completed("./manage.py test"), "./manage.py test --verbosity=2");
-        assert_eq!(completed("bundle exec rspec"), "bundle exec rspec --format=progress");
+        assert_eq!(completed("bundle exec rspec"), "bundle exec rspec --format=progress --no-fail-fast");
+        assert_eq!(completed("pytest -vx"), "pytest -vx --maxfail=0");
+        assert!(verbose(&["make".to_owned()]).1[0].1.contains("--maxfail=0"));
         assert_eq!(completed("npx jest"), "npx jest --verbose --runInBand");
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
         assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");

@@ -189,7 +189,10 @@ fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start, f
     for test in failed.iter().take(MAX_LISTED) {
         let message = attempt.failure(test).message().map(|message| format!(" ({message})"));
         let reason = format!("{} fails without faults{}", subject(&attempt.titled(test)), message.unwrap_or_default());
-        run.remark(RemarkClass::Gap, "excluded-test", &reason, "it is excluded");
+        let is_last =
+            attempt.results.last().is_some_and(|last| matches!(test, Test::Named(name) if *name == last.name));
+        let others = if is_last { ", as are any later tests if the runner stops at a failure" } else { "" };
+        run.remark(RemarkClass::Gap, "excluded-test", &reason, &format!("it is excluded{others}"));
     }
     if let more @ 1.. = failed.len().saturating_sub(MAX_LISTED) {
         let reason = format!("{} failed without faults", counted(more as u64, "more test"));
