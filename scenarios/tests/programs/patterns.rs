@@ -9,7 +9,7 @@ use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
 /// A pattern, its target, and a mistake in `ledger.c`.
-const SERVICE_CASES: [(&str, &str, &str); 41] = [
+pub(super) const SERVICE_CASES: [(&str, &str, &str); 41] = [
     ("restart", "db", "keeps-lock"),
     ("pause", "db", "never-reconnects"),
     ("power loss", "all", "no-sync"),
@@ -54,7 +54,7 @@ const SERVICE_CASES: [(&str, &str, &str); 41] = [
 ];
 
 /// The same for `quorum.c`.
-const CLUSTER_CASES: [(&str, &str, &str); 9] = [
+pub(super) const CLUSTER_CASES: [(&str, &str, &str); 9] = [
     ("audited disk errors", "all", "ignores-failed-sync"),
     ("power loss in a catch-up", "n1", "bulk-mode"),
     ("restart after a burst of writes", "n1", "no-snapshots"),

@@ -100,6 +100,7 @@ static void serve(void) {
             long before = uptime();
             append("/data/log", 1);
             observe("stalled-sync", uptime() - before > 1000);
+            observe("repeat", id == last);
             observe("third-repeat", id == last && ++repeats == 3);
             send(fd, &self, sizeof self, MSG_NOSIGNAL);
         }

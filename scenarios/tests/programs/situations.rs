@@ -1,15 +1,15 @@
 //! Each pattern creates its own situation, which a similar pattern does not.
 //!
-//! These are the patterns whose mistakes in `patterns.rs` other faults expose too.
+//! `situations.c` serves the patterns whose mistakes in `patterns.rs` other faults expose too.
 
-use super::patterns::System;
+use super::patterns::{CLUSTER_CASES, SERVICE_CASES, System};
 use super::project::Project;
 use super::suites::hunt;
 
 /// A pattern, its situation in `situations.c`, and a similar pattern.
 type Case = (&'static str, &'static str, &'static str);
 
-const CASES: [Case; 19] = [
+const CASES: [Case; 20] = [
     ("pause", "pause", "partition"),
     ("pauses", "third-pause", "pause"),
     ("partition", "packet-loss", "held link"),
@@ -20,6 +20,7 @@ const CASES: [Case; 19] = [
     ("slow links", "long-steady-delay", "held links"),
     ("slow disk", "stalled-sync", "slow link"),
     ("dropped connections", "late-reset", "restart"),
+    ("lost response", "repeat", "held link"),
     ("lost responses", "third-repeat", "lost response"),
     ("failed lookups", "lookup-timeout", "failed lookup"),
     ("power losses", "third-power-loss", "restarts"),
@@ -29,6 +30,43 @@ const CASES: [Case; 19] = [
     ("restart of the others", "survivor", "restart of all"),
     ("steps between clock readings", "backward-step", "forward steps between clock readings"),
     ("forward steps between clock readings", "rare-forward-step", "steps between clock readings"),
+];
+
+/// A pattern and its target, a mistake that only its situation exposes, and a similar pattern.
+type Contrast = ((&'static str, &'static str), &'static str, (&'static str, &'static str));
+
+/// The mistakes are those of `ledger.c`.
+const SERVICE_CONTRASTS: [Contrast; 19] = [
+    (("restart", "db"), "keeps-lock", ("pause", "db")),
+    (("restarts", "db"), "few-reconnects", ("restart", "db")),
+    (("spaced restarts", "db"), "leaks-sessions", ("restarts", "db")),
+    (("rolling restart", "all"), "bad-shutdown", ("restart of all", "all")),
+    (("killed child", "db"), "no-respawn", ("restart", "db")),
+    (("power loss", "all"), "no-sync", ("restart of all", "all")),
+    (("full disk", "db"), "ignores-full-disk", ("failed syncs", "db")),
+    (("brief full disks", "db"), "few-spare-buffers", ("full disk", "db")),
+    (("failed syncs", "db"), "ignores-failed-sync", ("power losses", "db")),
+    (("failed lookup", "db"), "stops-after-lookup", ("dropped connections", "db")),
+    (("new address", "db"), "resolves-once", ("restart", "db")),
+    (("short outage", "db"), "gives-up-early", ("spaced restarts", "db")),
+    (("outage", "db"), "gives-up", ("short outage", "db")),
+    (("long outage", "db"), "gives-up-late", ("outage", "db")),
+    (("long pause", "worker"), "outlives-lease", ("pause", "worker")),
+    (("idle period", "all"), "never-renews", ("long outage", "db")),
+    (("permanent loss", "cache"), "needs-cache", ("restart", "cache")),
+    (("earlier clock", "all"), "needs-monotonic-clock", ("later clock", "all")),
+    (("later clock", "all"), "expires-by-clock", ("earlier clock", "all")),
+];
+
+/// The same for `quorum.c`.
+const CLUSTER_CONTRASTS: [Contrast; 7] = [
+    (("audited disk errors", "all"), "ignores-failed-sync", ("audits", "all")),
+    (("returning clients", "all"), "empty-after-restart", ("restart", "leader")),
+    (("restarts during elections", "all"), "volatile-term", ("restart", "leader")),
+    (("power loss in a catch-up", "n1"), "bulk-mode", ("power loss", "all")),
+    (("restart after a burst of writes", "n1"), "no-snapshots", ("power loss in a catch-up", "n1")),
+    (("restart of all after failovers", "n3"), "small-term", ("restart of all", "all")),
+    (("restart in an isolation", "n2"), "needs-peer-at-start", ("restart", "leader")),
 ];
 
 fn scenario(situation: &str) -> String {
@@ -56,6 +94,19 @@ fn assert_only_in(name: &str, cases: &[Case]) {
 #[ignore = "nightly"]
 fn each_pattern_creates_its_situation() {
     assert_only_in("all", &CASES);
+}
+
+/// `patterns.rs` shows that each of these mistakes fails its own pattern.
+#[test]
+#[ignore = "nightly"]
+fn a_similar_pattern_tolerates_each_other_mistake() {
+    let systems = [System::services("contrasts"), System::cluster("contrasts")];
+    for (system, contrasts) in systems.iter().zip([&SERVICE_CONTRASTS[..], &CLUSTER_CONTRASTS]) {
+        for &((name, target), mistake, similar) in contrasts {
+            assert!(SERVICE_CASES.iter().chain(&CLUSTER_CASES).any(|case| *case == (name, target, mistake)), "{name}");
+            assert_eq!(system.result(similar, mistake, 0), "tolerated", "{mistake}");
+        }
+    }
 }
 
 #[test]
