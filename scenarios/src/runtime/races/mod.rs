@@ -94,6 +94,9 @@ pub(crate) struct Writer {
     pub(crate) status: Status,
     pub(crate) has_written: bool,
     pub(crate) statements: Vec<Statement>,
+    /// The indexes of the statements that have affected no row, such as an `INSERT` that only makes
+    /// sure of one.
+    pub(crate) without_rows: BTreeSet<usize>,
 }
 
 impl Writer {

@@ -24,10 +24,12 @@ impl Writer {
         self.statements.iter().any(|own| overlap(claimed, &own.reads) || overlap(claimed, &own.writes))
     }
 
-    /// Returns its statements that conflict with another request, and the commits after them. Its
+    /// Returns its statements that conflict with another request, and the commits after them. The
+    /// writes without an effect follow, because they often precede the read that becomes stale. Its
     /// reads come last. They matter only after another read, with which they may disagree.
     fn holds(&self, other: &Writer) -> Vec<Nth> {
         let (mut writes, mut reads, mut is_dirty) = (Vec::new(), Vec::new(), false);
+        let mut ineffective = Vec::new();
         let last_write = self.statements.iter().rposition(|statement| !statement.writes.is_empty());
         for (index, statement) in self.statements.iter().enumerate() {
             let commits = is_dirty && statement.is_commit();
@@ -35,7 +37,9 @@ impl Writer {
             is_dirty = (is_dirty || conflicts) && !commits;
             let nth = self.statements[..=index].iter().filter(|earlier| earlier.kind == statement.kind).count();
             let name = Nth { kind: statement.kind.clone(), nth: nth as u64 };
-            if conflicts || commits {
+            if conflicts && self.without_rows.contains(&index) {
+                ineffective.push(name);
+            } else if conflicts || commits {
                 writes.push(name);
             } else if Some(index) < last_write
                 && other.statements.iter().any(|it| overlap(&it.writes, &statement.reads))
@@ -43,7 +47,7 @@ impl Writer {
                 reads.push(name);
             }
         }
-        writes.into_iter().chain(reads.into_iter().skip(1)).collect()
+        writes.into_iter().chain(ineffective).chain(reads.into_iter().skip(1)).collect()
     }
 
     /// Returns whether one conflicting statement may check, write and commit, so that no hold can
@@ -54,6 +58,11 @@ impl Writer {
             let checks = !statement.reads.is_empty() || statement.writes.contains(ANY_TABLE);
             checks && !statement.writes.is_empty() && other.conflicts_with(statement)
         })
+    }
+
+    /// Returns what remains of it without its values.
+    fn shape(&self) -> (&str, &[Statement]) {
+        (&self.name.kind, &self.statements)
     }
 
     fn is_refused(&self) -> bool {
@@ -94,7 +103,8 @@ fn partners<'a>(requests: impl Iterator<Item = &'a Writer>) -> Vec<(&'a Writer, 
 struct Candidate<'a> {
     requests: [&'a Writer; 2],
     holds: Vec<Hold>,
-    /// Whether it is one request twice, or a write and the refusal that it has probably caused.
+    /// Whether it is one request twice, or a write and the refusal that it has probably caused. The
+    /// next request may also differ only in its values, as for two edits that are harmless twice.
     is_likely: bool,
     /// Whether no client can send the second request before the response to the first.
     is_dependent: bool,
@@ -105,7 +115,7 @@ fn candidates(writers: &[Writer]) -> impl Iterator<Item = Candidate<'_>> {
         partners(writers[index..].iter()).into_iter().map(move |(second, between)| Candidate {
             requests: [first, second],
             holds: holds(first, second),
-            is_likely: first.position == second.position || (between == 0 && second.is_refused()),
+            is_likely: between == 0 && (first.shape() == second.shape() || second.is_refused()),
             is_dependent: second.needs.contains(&first.position),
         })
     });
@@ -154,8 +164,7 @@ pub(crate) fn all_trials(writers: &[Writer]) -> Vec<RaceTrial> {
     for Candidate { requests, holds, is_likely, .. } in candidates(writers).filter(|it| !it.is_dependent) {
         let [first, second] = requests;
         let pair = Pair { after_test: first.after_test.clone(), requests: requests.map(|it| it.name.clone()) };
-        let shape = requests.map(|writer| (&writer.name.kind, &writer.statements));
-        let is_repeated = !shapes.insert((shape, is_likely, pair.is_symmetric()));
+        let is_repeated = !shapes.insert((requests.map(Writer::shape), is_likely, pair.is_symmetric()));
         let delay = if is_likely { 0 } else { HEAD_START };
         let unheld = first.may_race_within_statement(second) || second.may_race_within_statement(first);
         for (round, hold) in holds.into_iter().map(Some).chain(unheld.then_some(None)).enumerate() {
@@ -172,7 +181,8 @@ mod tests {
 
     use super::*;
 
-    /// Each letter is a statement. A final `!` refuses, and a final `^` needs the first response.
+    /// Each letter is a statement, and `Z` affects no row. A final `!` refuses, and a final `^` needs
+    /// the first response.
     fn writer((index, letters): (usize, &&str)) -> Writer {
         let statements = Vec::from_iter(letters.trim_end_matches(['!', '^']).chars().map(Statement::of_letter));
         Writer {
@@ -184,6 +194,7 @@ mod tests {
             status: Status::Code(if letters.ends_with('!') { 409 } else { 200 }),
             has_written: statements.iter().any(|statement| !statement.writes.is_empty()),
             statements,
+            without_rows: letters.match_indices('Z').map(|(index, _)| index).collect(),
         }
     }
 
@@ -222,13 +233,18 @@ mod tests {
     }
 
     #[test]
+    fn two_edits_are_soon_held_at_the_write_that_has_an_effect() {
+        assert!(planned(&["ZaA", "ZaA", "B"]).starts_with("00:0A1 22:0B1 01:0A1 00:0Z1"));
+    }
+
+    #[test]
     fn only_a_statement_that_checks_and_commits_needs_a_trial_without_a_hold() {
         assert_eq!([planned(&["*"]), planned(&["*."])], ["00:0*1 00", "00:0*1 00:0COMMIT1"]);
     }
 
     #[test]
     fn a_request_without_a_write_is_paired_with_the_writers_of_its_tables() {
-        assert_eq!(planned(&["aA", "aA", "a!"]), "00:0A1 12:0A1 01:0A1 02:0A1 01:1A1 11:0A1");
+        assert_eq!(planned(&["aA", "aA", "a!"]), "00:0A1 01:0A1 12:0A1 01:1A1 02:0A1 11:0A1");
         assert_eq!(planned(&["a", "a!", "A", "a"]), "22:0A1 12:1A1 23:0A1");
         assert!(planned(&["A", "b!", "b!", "A"]).contains("03:"), "it displaces no writer");
     }

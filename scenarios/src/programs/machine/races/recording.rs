@@ -46,6 +46,8 @@ pub(super) struct Exchange {
     requests: usize,
     /// The beginning of its response.
     response: Vec<u8>,
+    /// The index of each statement without a result, by its connection and its id.
+    awaited: BTreeMap<(u64, u64), usize>,
 }
 
 #[derive(Clone, Default)]
@@ -97,6 +99,7 @@ impl Exchange {
             database: None,
             requests: 0,
             response: Vec::new(),
+            awaited: BTreeMap::new(),
         }
     }
 
@@ -217,6 +220,13 @@ impl Recording {
 
     /// Adds statements to the requests in progress. One of a background job only costs a trial.
     pub(super) fn on_sql(&mut self, segment: &Segment<'_>) {
+        for (response, _) in &segment.messages.responses {
+            let has_no_rows = response.sql.tags.last().is_some_and(|tag| tag.ends_with(" 0"));
+            for exchange in self.open.values_mut() {
+                let index = exchange.awaited.remove(&(segment.serial, response.id));
+                exchange.writer.without_rows.extend(index.filter(|_| has_no_rows));
+            }
+        }
         for (request, class) in &segment.messages.requests {
             let Some(statement) = statement(request, class).filter(|_| !self.open.is_empty()) else { continue };
             for exchange in self.open.values_mut().filter(|exchange| !exchange.is_answered()) {
@@ -229,6 +239,7 @@ impl Recording {
                 }
                 exchange.writer.has_written |= writes;
                 if exchange.writer.statements.len() < MAX_STATEMENTS {
+                    exchange.awaited.insert((segment.serial, request.id), exchange.writer.statements.len());
                     exchange.writer.statements.push(statement.clone());
                 }
             }
