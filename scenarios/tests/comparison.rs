@@ -68,6 +68,7 @@ fn a_wrong_override_is_refused_with_its_position() {
         ("--set=seeds=0..1,1..2", "the same seeds"),
         ("--set=fault.01.crash.at=1s", "no item `01`"),
         ("--set=nodes=3,protocol=paxos", "as in `--set protocol=paxos`"),
+        ("--set=protocol=raft,zab --nodes=3", "in the row good.toml --set protocol=zab --set nodes=3"),
         ("--set=nodes=3..5", "--set nodes=3,5"),
         ("--set=nodes.count=3", "not a table"),
         ("--set=nodes=3 --nodes=5", "set twice"),
@@ -88,7 +89,10 @@ fn a_violation_hides_no_other_row() {
     assert_eq!(column(&sweep, "/ok"), [false, true]);
     assert_eq!(column(&sweep, "/service/runs"), [2, 2]);
     assert_eq!(column(&sweep, "/settings")[1], json!({ "protocol": "raft" }));
-    assert_eq!(fs::read_to_string(directory.join("j.xml")).unwrap().matches("name=\"p99\"").count(), 2);
+    let junit = fs::read_to_string(directory.join("j.xml")).unwrap();
+    assert_eq!(junit.matches("name=\"p99\"").count(), 2);
+    assert_eq!(junit.matches("name=\"note\" value=\"the figures include runs with violations").count(), 1);
+    assert_eq!(junit.matches(" file=\"good.toml\"").count(), junit.matches("<testcase ").count());
 }
 
 #[test]
@@ -174,6 +178,14 @@ fn the_throughput_follows_the_load_and_includes_a_final_outage() {
 }
 
 #[test]
+fn the_time_under_load_includes_a_final_outage_that_is_not_the_longest() {
+    let line = "run s.toml --seed=0 --duration=4s --set=clients={timeout=100ms,give-up=9s} \
+        --set=fault=[{crash={node=all,at=500ms,for=1500ms,max-down=any}},{crash={node=all,at=3s,max-down=any}}]";
+    let time = column(&json_in(&failover("set-load"), line), "/service/time-under-load").remove(0);
+    assert!(time.as_u64() > Some(3_950_000_000), "{time}");
+}
+
+#[test]
 fn a_fault_at_time_zero_counts_no_node_as_down() {
     let run = |fault: &str| format!("run s.toml --seed=0 --duration=1s --set=fault.1={{{fault},at=0s}}}}");
     expect(
@@ -181,7 +193,7 @@ fn a_fault_at_time_zero_counts_no_node_as_down() {
         &[
             (&run("crash={node=n1"), 0, "pass"),
             (&run("pause={node=random"), 0, "pass"),
-            (&run("crash={node=[n1,n2]"), 3, "max-down"),
+            (&run("crash={node=[n1,n2]"), 4, "max-down"),
         ],
     );
 }
@@ -200,10 +212,44 @@ fn a_note_names_the_rows_whose_figures_would_mislead() {
 }
 
 #[test]
+fn the_clients_timeout_is_not_blamed_for_a_slow_failover() {
+    let line = "run s.toml --set=raft.election-timeout=[400ms,500ms] --set=fault.1.crash.at=1500ms";
+    assert_eq!(column(&json_in(&failover("set-slow-failover"), line), "/service/timeout-bound-runs"), [0]);
+}
+
+#[test]
+fn a_note_names_a_choice_that_the_seeds_ignore() {
+    let (directory, swarm) = (failover("set-ignored"), "run s.toml --seed=0 --set=swarm.faults=none");
+    expect(
+        &directory,
+        &[
+            (&format!("{swarm} --set=raft.read=read-index,log"), 0, "`raft.read=read-index` is the default"),
+            ("run s.toml --seed=0 --strategy=auto --set=heal={}", 0, "no faults are generated for s.toml"),
+            ("hunt s.toml --runs=1 --from=0 --set=heal={}", 0, "less than 3s follow its heal"),
+        ],
+    );
+    let fixed = format!("{swarm} --set=raft.read=read-index,log --set=swarm.config=none");
+    let output = command(&Vec::from_iter(fixed.split(' '))).current_dir(&directory).output().unwrap();
+    assert!(!String::from_utf8_lossy(&output.stderr).contains("note"), "{output:?}");
+}
+
+#[test]
+fn a_key_keeps_its_table_if_its_last_part_would_be_unclear() {
+    let run = "run s.toml --seed=0 --duration=1500ms";
+    expect(
+        &failover("set-heads"),
+        &[
+            (&format!("{run} --set=expect.max-latency.p99=8s,9s"), 0, "expect.max-latency.p99   succeeded"),
+            (&format!("{run} --set=fault.1={{crash={{node=n1,at=1s}}}},{{pause={{node=n1,at=1s}}}}"), 0, "fault.1   "),
+        ],
+    );
+}
+
+#[test]
 fn a_note_says_that_the_heal_has_ended_a_permanent_fault() {
     let line = "run s.toml --seed=0 --nodes=3,5 --set=heal={} \
         --set=fault.1.crash={node=[n1,n2],at=1s,permanent=true,max-down=any}";
-    expect(&failover("set-permanent"), &[(line, 0, "  nodes=3: in 1 run, a permanent fault left no quorum")]);
+    expect(&failover("set-permanent"), &[(line, 0, "  nodes=3: in 1 run, a permanent fault left no healthy quorum")]);
 }
 
 #[test]
@@ -222,6 +268,14 @@ fn random_loss_makes_no_key_unavailable() {
     let line = "run s.toml --duration=10s --set=fault=[] --set=network.loss=20% --set=clients={keys=20,count=8}";
     let service = column(&json_in(&failover("set-loss"), line), "/service").remove(0);
     assert!(service["failed"].as_u64() > Some(0) && service["key-outage"].is_null(), "{service}");
+}
+
+#[test]
+fn slow_writes_of_all_keys_make_no_key_unavailable() {
+    let line = "run s.toml --seed=0 --duration=4s --set=fault=[] --set=raft={batch=1,window=1} \
+        --set=clients={count=30,timeout=100ms}";
+    let service = column(&json_in(&failover("set-overload"), line), "/service").remove(0);
+    assert!(service["key-outage"].is_null(), "{service}");
 }
 
 #[test]

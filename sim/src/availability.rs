@@ -112,6 +112,8 @@ pub struct Waits {
     timeout: Span,
     /// The requests that were given up, or were overdue at the end.
     failed: u64,
+    /// The time of the last of those failures.
+    last_failure: Instant,
     /// How the longest outage has ended.
     ending: Ending,
     pub(crate) failovers: Failovers,
@@ -154,6 +156,7 @@ impl Waits {
             longest_failure: Span::ZERO,
             timeout,
             failed: 0,
+            last_failure: Instant::ZERO,
             ending: Ending::Success,
             failovers: Failovers::default(),
             has_healed_permanent_fault: false,
@@ -218,7 +221,7 @@ impl Waits {
         state.earlier.push(invoked.max(self.started));
         self.longest_failure = self.longest_failure.max(now.since(invoked));
         state.has_timed_out = now.since(invoked) >= self.timeout;
-        self.failed += 1;
+        (self.failed, self.last_failure) = (self.failed + 1, now);
         state.waiter.fail(now);
         for affects in [Affected::All, class] {
             self.classes[affects as usize].fail(now);
@@ -281,7 +284,9 @@ impl Waits {
             self.measure_outage(affects, end, Ending::EndOfRun);
         }
         let in_flight = self.clients.iter().filter_map(|client| client.current);
-        self.failed += in_flight.filter(|(_, invoked)| end.since(*invoked) > self.timeout).count() as u64;
+        for _ in in_flight.filter(|(_, invoked)| end.since(*invoked) > self.timeout) {
+            (self.failed, self.last_failure) = (self.failed + 1, end);
+        }
         self.failovers.measure(end);
         self.clients.iter_mut().for_each(|client| client.measure(self.started, end, &mut self.lengths));
         self.measure_unsent(end);

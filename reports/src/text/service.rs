@@ -68,6 +68,45 @@ pub(crate) fn cells(figures: &ServiceFigures) -> [(String, String); 9] {
     ]
 }
 
+/// Returns the caveats without which the figures would mislead.
+pub(crate) fn notes(tested: &Tested, figures: &ServiceFigures) -> Vec<String> {
+    let mut notes = Vec::new();
+    if figures.timeout_bound > figures.runs() / 2 {
+        notes.push("the clients' own timeout may dominate the outage; compare a lower `clients.timeout`".to_owned());
+    }
+    if let (length @ 1.., keys, seed) = figures.key_outage {
+        let (keys, length) = (counted(keys, "key"), duration(length));
+        notes.push(format!(
+            "only some keys were unavailable, which the outage omits: at least {keys} for up to {length} \
+                     in seed {seed}"
+        ));
+    }
+    // A tenth of the seeds lie beyond the spread, and any run may end in a short wait.
+    if figures.unfinished_outages > figures.runs() / 10 {
+        let runs = counted(figures.unfinished_outages, "run");
+        notes.push(format!("{runs} ended during the longest outage, so the outages are lower bounds"));
+    }
+    if (1..figures.runs()).contains(&figures.failover.count()) {
+        let (some, all) = (grouped(figures.failover.count()), grouped(figures.runs()));
+        notes.push(format!("the failover describes only the {some} of {all} seeds that lost a leader"));
+    }
+    if figures.unfinished > 0 {
+        let runs = counted(figures.unfinished, "run");
+        notes.push(format!("{runs} ended without a leader, so the failover times are lower bounds"));
+    }
+    if figures.restored_quorums > 0 {
+        let runs = counted(figures.restored_quorums, "run");
+        notes.push(format!("in {runs}, a permanent fault left no healthy quorum, so the heal ended it"));
+    }
+    if !tested.violations.is_empty() && figures.runs() > 0 {
+        notes.push("the figures include runs with violations, which may end early".to_owned());
+    }
+    if (1..tested.seeds.ran).contains(&figures.runs()) {
+        notes.push(format!("only {} of the seeds have figures", grouped(figures.runs())));
+    }
+    notes
+}
+
 pub(crate) struct Row<'a> {
     pub(crate) tested: &'a Tested,
     pub(crate) configuration: &'a Configuration,
@@ -104,7 +143,8 @@ impl<'a> ServiceTable<'a> {
         let last_part = |key: &'a str| key.rsplit('.').next().unwrap_or(key);
         for key in &keys {
             let is_unique = keys.iter().all(|other| other == key || last_part(other) != last_part(key));
-            let head = if is_unique { last_part(key) } else { key };
+            let is_clear = last_part(key).parse::<u64>().is_err() && !HEADS.contains(&last_part(key));
+            let head = if is_unique && is_clear { last_part(key) } else { key };
             table.add_key(head, &|row| row.settings.iter().find(|(own, _)| own == key).map(|(_, value)| value));
         }
         table.rows.retain(|row| is_comparison || row.configuration.figures.runs() > 0);
@@ -150,47 +190,9 @@ impl<'a> ServiceTable<'a> {
         groups.into_iter().map(line).collect()
     }
 
-    /// Returns the caveats without which the figures would mislead.
+    /// Returns the [`notes`] of all rows.
     pub(crate) fn notes(&self) -> Vec<String> {
-        self.remarks(&|row| {
-            let (figures, mut notes) = (&row.configuration.figures, Vec::new());
-            if figures.timeout_bound > figures.runs() / 2 {
-                notes.push(
-                    "the clients' own timeout may dominate the outage; compare a lower `clients.timeout`".to_owned(),
-                );
-            }
-            if let (length @ 1.., keys, seed) = figures.key_outage {
-                let (keys, length) = (counted(keys, "key"), duration(length));
-                notes.push(format!(
-                    "only some keys were unavailable, which the outage omits: at least {keys} for up to {length} \
-                     in seed {seed}"
-                ));
-            }
-            // A tenth of the seeds lie beyond the spread, and any run may end in a short wait.
-            if figures.unfinished_outages > figures.runs() / 10 {
-                let runs = counted(figures.unfinished_outages, "run");
-                notes.push(format!("{runs} ended during the longest outage, so the outages are lower bounds"));
-            }
-            if (1..figures.runs()).contains(&figures.failover.count()) {
-                let (some, all) = (grouped(figures.failover.count()), grouped(figures.runs()));
-                notes.push(format!("the failover describes only the {some} of {all} seeds that lost a leader"));
-            }
-            if figures.unfinished > 0 {
-                let runs = counted(figures.unfinished, "run");
-                notes.push(format!("{runs} ended without a leader, so the failover times are lower bounds"));
-            }
-            if figures.restored_quorums > 0 {
-                let runs = counted(figures.restored_quorums, "run");
-                notes.push(format!("in {runs}, a permanent fault left no quorum, so the heal ended it"));
-            }
-            if !row.tested.violations.is_empty() && figures.runs() > 0 {
-                notes.push("the figures include runs with violations, which may end early".to_owned());
-            }
-            if (1..row.tested.seeds.ran).contains(&figures.runs()) {
-                notes.push(format!("only {} of the seeds have figures", grouped(figures.runs())));
-            }
-            notes
-        })
+        self.remarks(&|row| notes(row.tested, &row.configuration.figures))
     }
 
     pub(crate) fn text(&self, style: Style) -> String {

@@ -43,14 +43,19 @@ pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Resul
     for path in paths.iter().map(|path| Selection::of(path).file).filter(|path| is_example(path, tables)) {
         tell_once(format!("note: {} does not exist here, so the built-in examples are used\n", path.display()));
     }
-    let mut scenarios = Vec::new();
+    let (mut scenarios, mut invalid) = (Vec::new(), Vec::<(PathBuf, String)>::new());
     for file in files {
         match read(&file, tables, color) {
             Ok(scenario) => scenarios.push(scenario),
             // The rows of a comparison share most of their errors.
-            Err(error) if wrong.contains(&error) => {}
-            Err(error) => wrong.push(error),
+            Err(error) if wrong.iter().chain(invalid.iter().map(|it| &it.1)).any(|known| *known == error) => {}
+            Err(error) => invalid.push((file, error)),
         }
+    }
+    for (file, error) in invalid {
+        let base = Selection::of(&file).base_name();
+        let has_valid_row = scenarios.iter().any(|valid| Selection::of(&valid.path).base_name() == base);
+        wrong.push(if has_valid_row { format!("{error}  = note: in the row {}\n", file.display()) } else { error });
     }
     note_stored_copies(&scenarios);
     if wrong.is_empty() { Ok(scenarios) } else { Err(LoadError::Wrong(wrong.join("\n"))) }

@@ -9,7 +9,7 @@ pub(crate) mod load;
 pub(crate) mod origin;
 pub(crate) mod render;
 pub(crate) mod schema;
-mod strategy;
+pub(crate) mod strategy;
 pub(crate) mod tables;
 
 use std::ops::Range;

@@ -9,6 +9,8 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::swarm::{FaultModel, Swarm, aimed, priorities};
 use shaketable_sim::time::Instant;
 
+use crate::input::selection::Selection;
+use crate::output::terminal::tell_once;
 use crate::scenario::{Scenario, Strategy};
 
 /// Attempts to draw parameters, or faults, that are valid together. If all fail, the scenario keeps
@@ -18,6 +20,37 @@ const DRAWS: u32 = 8;
 /// Number of failed elections in a row to allow for, before a cluster without a leader counts as a
 /// violation.
 const ELECTIONS: u64 = 10;
+
+/// The number of seeds that are drawn to see whether they change a parameter.
+const PROBES: u64 = 64;
+
+/// Prints a note if the seeds will ignore a strategy or an override that the user has chosen.
+pub(crate) fn note_ignored_choices(scenarios: &[Scenario]) {
+    let mut scripted = scenarios.iter().filter(|it| it.strategy != Strategy::File && it.is_scripted());
+    if let Some(first) = scripted.next() {
+        let (name, time) = (first.path.display(), first.fault_model().patience.times(ELECTIONS));
+        let others = Some(scripted.count()).filter(|&count| count > 0).map(|count| format!(" and {count} more"));
+        tell_once(format!(
+            "note: no faults are generated for {name}{}, because less than {time} follow its heal; raise `duration`, \
+             and any `within` in [heal]\n",
+            others.unwrap_or_default()
+        ));
+    }
+    for scenario in scenarios.iter().filter(|scenario| !scenario.protocol.hosted) {
+        for setting in Selection::of(&scenario.path).options.overrides() {
+            let Some((_, key)) = setting.key.split_once('.').filter(|(table, _)| *table == scenario.protocol.name)
+            else {
+                continue;
+            };
+            if (0..PROBES).any(|seed| scenario.drawn(Seed(seed)).config.get(key) != scenario.config.get(key)) {
+                tell_once(format!(
+                    "note: `{setting}` is the default, which seeds still randomize; `--set swarm.config=none` \
+                     prevents that\n"
+                ));
+            }
+        }
+    }
+}
 
 impl Strategy {
     /// Returns the strategy of this seed: for `Mixed`, it draws one of the others, and a quarter of

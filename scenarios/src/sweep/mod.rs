@@ -146,8 +146,8 @@ impl<'a> Task<'a> {
         let expects_pass = matches!(self.scenario.expect.verdict, Expected::Pass);
         let measure = |run: &Run<AnyService>, waits: Option<&_>| {
             let waits = expects_pass.then(|| self.scenario.waits(run, waits)).flatten();
-            let service =
-                waits.as_ref().map(|waits| ServiceFigures::of(seed.0, &waits.sample(&run.history), run.coverage.sent));
+            let sample = waits.as_ref().map(|waits| waits.sample(&run.history, self.scenario.plan.clients.until()));
+            let service = sample.map(|sample| ServiceFigures::of(seed.0, &sample, run.coverage.sent));
             (waits.and_then(|waits| waits.longest_outage()), service, self.scenario.statistics(run))
         };
         let ((outage, service, statistics), own, case) = if let Some(replay) = self.replay {

@@ -14,7 +14,7 @@ pub struct RunSample<'a> {
     pub succeeded: u64,
     /// Those that were given up, were dropped, or were overdue at the end.
     pub failed: u64,
-    /// The time from the first request to the last request or success, or to the end of an outage.
+    /// The time in which the clients were active.
     pub time_under_load: Span,
     /// The wait of each request.
     pub waits: &'a [Span],
@@ -102,19 +102,20 @@ fn success<S: Spec>(operation: &Operation<S>) -> Option<Instant> {
 }
 
 impl Waits {
-    /// Returns the measurements of the finished run with this history.
-    pub fn sample<S: Spec>(&self, history: &History<S>) -> RunSample<'_> {
+    /// Returns the measurements of the finished run with this history. Its workload ends at `until`.
+    pub fn sample<S: Spec>(&self, history: &History<S>, until: Option<Instant>) -> RunSample<'_> {
         let (outage, timeout) = (self.longest.duration, self.timeout);
         let (key_outage, unavailable_keys) = self.key_outages(history);
-        let latest = history.iter().map(|operation| success(operation).unwrap_or(operation.invoked.at));
-        let end = latest.fold(self.longest.start + outage, Instant::max);
+        let is_about_timeout = timeout <= outage + outage && outage <= timeout + timeout;
+        // No client is served before the failover has ended, whatever its timeout.
+        let is_mostly_failover = self.failovers.lengths.iter().any(|failover| failover.times(5) > outage.times(3));
         RunSample {
-            time_under_load: history.first().map_or(Span::ZERO, |first| end.since(first.invoked.at)),
+            time_under_load: self.time_under_load(history, until.unwrap_or(Instant::MAX)),
             succeeded: history.iter().filter_map(success).count() as u64,
             failed: self.failed + self.dropped,
             waits: &self.lengths,
             outage,
-            is_timeout_bound: self.ending == Ending::Retry && timeout <= outage + outage && outage <= timeout + timeout,
+            is_timeout_bound: self.ending == Ending::Retry && is_about_timeout && !is_mostly_failover,
             ends_in_outage: self.ending == Ending::EndOfRun,
             failovers: &self.failovers.lengths,
             ends_without_leader: self.failovers.is_open(),
@@ -124,13 +125,26 @@ impl Waits {
         }
     }
 
+    /// Returns the time from the first request to the last request, success or failure, or to the
+    /// end of the longest outage. It omits the pause between the workload and the final reads.
+    fn time_under_load<S: Spec>(&self, history: &History<S>, until: Instant) -> Span {
+        let Some(first) = history.first() else { return Span::ZERO };
+        let latest = |operations: &[Operation<S>], least| {
+            operations.iter().map(|it| success(it).unwrap_or(it.invoked.at)).fold(least, Instant::max)
+        };
+        let end = latest(history, self.last_failure.max(self.longest.start + self.longest.duration));
+        let (workload, rest) = history.split_at(history.partition_point(|it| it.invoked.at < until).max(1));
+        let pause = rest.first().map_or(Span::ZERO, |next| next.invoked.at.since(latest(workload, until)));
+        end.since(first.invoked.at + pause)
+    }
+
     /// Finds the keys whose requests kept stalling while other keys were served. Returns the
     /// longest such period and the number of keys. Both are lower bounds, because only requests
     /// reveal them.
     fn key_outages<S: Spec>(&self, history: &History<S>) -> (Span, u64) {
         let explained = self.longest.duration.max(self.timeout);
         let (mut longest, mut keys) = (Span::ZERO, Set::new());
-        let mut close = |((key, _), stall): ((Key, bool), Stall)| {
+        let mut close = |((key, is_read), stall): ((Key, bool), Stall)| {
             let length = stall.served.unwrap_or(stall.last).since(stall.first);
             // A single request may only have been unlucky in its choice of nodes.
             if stall.last == stall.first || length <= explained + explained {
@@ -138,7 +152,9 @@ impl Waits {
             }
             let (mut stalled, mut all) = (0, 0);
             let later = &history[history.partition_point(|other| other.invoked.at < stall.first)..];
-            for other in later.iter().take_while(|other| other.invoked.at <= stall.last) {
+            let during = later.iter().take_while(|other| other.invoked.at <= stall.last);
+            // An overloaded cluster may stall the writes of all keys, and still serve reads.
+            for other in during.filter(|other| S::is_read(&other.op) == is_read) {
                 stalled += u128::from(success(other).is_none_or(|at| at > other.invoked.at + self.timeout));
                 all += 1;
             }

@@ -87,6 +87,9 @@ fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
         for (name, (value, _)) in figures.filter(|(_, (value, _))| !value.is_empty()) {
             suite.add_property((name, value.as_str()));
         }
+        for note in service::notes(tested, &configuration.figures) {
+            suite.add_property(("note", note.as_str()));
+        }
     }
     let evidence = Evidence(&tested.coverage);
     if let Some(summary) = evidence.summary() {
@@ -111,7 +114,8 @@ fn test_case(examined: &Examined, property: &Property, class: &str, checklist: &
     };
     let mut case = TestCase::new(examined.name_of(property).as_str(), status);
     case.set_classname(class);
-    case.extra.insert("file".into(), examined.tested.name.as_str().into());
+    let file = checklist.configuration(&examined.tested).map_or(&examined.tested.name, |row| &row.scenario);
+    case.extra.insert("file".into(), file.as_str().into());
     case.extra.insert("line".into(), property.line.to_string().into());
     case
 }

@@ -31,6 +31,7 @@ use crate::runtime::executions::ExecutionCounts;
 use crate::scenario::files;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::is_compose;
+use crate::scenario::strategy::note_ignored_choices;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::{Build, Earlier, Identity, Merged, State, Store, Waivers, recall, shard_folder};
@@ -238,6 +239,7 @@ fn load(paths: &[PathBuf], search: Option<Search>, output: &Output<'_>) -> Resul
         scenario.strategy = if is_dense { Strategy::Auto } else { search.strategy() };
         scenario.runtime.track_inputs();
     }
+    note_ignored_choices(&scenarios);
     Ok((scenarios, search))
 }
 

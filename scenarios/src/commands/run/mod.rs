@@ -32,6 +32,7 @@ use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::parse_seeds;
 use crate::scenario::render::render_drawn;
+use crate::scenario::strategy::note_ignored_choices;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::case_store::Cases;
@@ -180,6 +181,7 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     if let Some(seed) = args.explain_seed {
         return print(&explain_seed(&scenarios, Seed(seed), args.format)).map(|()| Exit::Pass);
     }
+    note_ignored_choices(&scenarios);
     let choice = choose(args, look);
     let mut tasks: Vec<_> =
         scenarios.iter().map(|scenario| Task::new(scenario, &choice).with_replay(replay_in_sweep)).collect();

@@ -73,6 +73,7 @@ impl Diagnostics {
             let cause = (&error.message, error.help.as_deref(), self.file(error).1);
             let (_, lines) = causes.entry(cause).or_insert((place, Vec::new()));
             lines.push(self.line(error) as u64);
+            lines.dedup();
         }
         let mut causes: Vec<(usize, Vec<u64>)> = causes.into_values().collect();
         causes.compact_sort();
