@@ -34,6 +34,10 @@ SCHEMA = """
     CREATE TABLE all_files PARTITION OF files FOR VALUES WITH (MODULUS 1, REMAINDER 0);
     CREATE TABLE admins (id int);
     INSERT INTO admins VALUES (1), (2);
+    CREATE TABLE seats (owner int);
+    INSERT INTO seats VALUES (0);
+    CREATE TABLE logins (failures int);
+    INSERT INTO logins VALUES (0);
     CREATE USER clerk;
     ALTER TABLE wallets ENABLE ROW LEVEL SECURITY;
     CREATE POLICY everyone ON wallets USING (true);
@@ -130,6 +134,20 @@ def demote(db: Database, admin: int) -> int:
     return 204
 
 
+def reserve(db: Database, user: int) -> int:
+    """The seat has one owner in any case, but only one user may be told that it is theirs."""
+    if db("SELECT owner FROM seats" + lock()) not in ([0], [user]):
+        return 409
+    db(f"UPDATE seats SET owner = {user}")
+    return 200
+
+
+def wrong_password(db: Database) -> int:
+    [failures] = db("SELECT failures FROM logins" + lock())
+    db(f"UPDATE logins SET failures = {failures + 1}")
+    return 401
+
+
 def transfer(db: Database, source: int, target: int) -> int:
     changes = [(source, -1), (target, 1)]
     for wallet, change in sorted(changes) if IS_FIXED else changes:
@@ -218,6 +236,9 @@ ROUTES: dict[str, Callable[[Database], int]] = {
     "upload-film": lambda db: upload(db, 2),
     "demote-ann": lambda db: demote(db, 1),
     "demote-bob": lambda db: demote(db, 2),
+    "reserve-ann": lambda db: reserve(db, 1),
+    "reserve-bob": lambda db: reserve(db, 2),
+    "login": wrong_password,
     "forbidden": lambda _: 403,
     "shared": with_shared_connection,
     "lend": lambda db: transfer(db, 1, 2),

@@ -6,8 +6,9 @@ use crate::programs::project::assert_has;
 use crate::programs::races::Application;
 
 /// The routes of a lost update, a duplicate, an orphan, write skew and a deadlock. In those of
-/// a stock, a quota and a last administrator, the second request is refused and writes nothing.
-const RACES: [(&[&str], &str, &str); 8] = [
+/// a stock, a quota, a last administrator and a seat, the second request is refused and writes
+/// nothing. A login is always refused, but counted.
+const RACES: [(&[&str], &str, &str); 10] = [
     (&["pay"], "race/state", "wallets.balance is 7"),
     (&["register"], "race/state", "users has 1 row more"),
     (&["comment", "delete"], "race/state", "comments has 1 row more"),
@@ -16,6 +17,8 @@ const RACES: [(&[&str], &str, &str); 8] = [
     (&["buy-ann", "buy-bob"], "race/state", "stock.items is -1"),
     (&["upload-song", "upload-film"], "race/state", ": files has 1 row more"),
     (&["demote-ann", "demote-bob"], "race/state", "admins has 1 row fewer"),
+    (&["reserve-ann", "reserve-bob"], "race/state", "`POST /reserve-bob` succeeds with 200, but its change is lost"),
+    (&["login"], "race/state", "logins.failures is 1"),
 ];
 
 fn seed() -> u64 {
