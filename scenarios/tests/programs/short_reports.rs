@@ -48,6 +48,14 @@ const SERVICE: &str = "protocol = 'program'\nduration = '10s'\n[program]\ndiscov
 const KILL: &str = "[[fault]]\nkill = { node = 'api', at = '1s', for = '100ms' }\n";
 
 #[test]
+fn a_service_that_never_stays_up_shows_its_error() {
+    let project = Project(folder("programs-short-loop"));
+    file(&project.0, "api.sh", "sleep 2; echo no such table; exit 1");
+    let scenario = SERVICE.replace("command =", "restart = 'always', command =");
+    assert_has(&hunt(&project, &scenario, "--runs=1 --fail-fast", 1), &["api exited with code 1", "no such table"]);
+}
+
+#[test]
 fn a_failed_test_shows_the_new_error_of_its_service() {
     let project = Project(folder("programs-short-error"));
     let script = "test -e /data/old && echo cache not available; : >/data/old; echo cannot tune; exec sleep 99";

@@ -124,8 +124,12 @@ fn remarks(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
     let mut all: Vec<((String, bool), Note)> = Vec::new();
     for scenario @ HuntedScenario { name, coverage, .. } in &hunted.grounds {
         let place = if hunted.grounds.len() > 1 { format!("in {name}: ") } else { String::new() };
+        let start = all.len();
         for Remark { class, kind, reason, remedy } in Evidence(coverage).remarks() {
+            let is_repeated = |earlier: &[((String, bool), Note)]| earlier.iter().any(|((it, _), _)| *it == kind);
             let (tint, label, text) = match class {
+                // A flaky test gives several counts, and "1 more" would read as a further pass.
+                RemarkClass::Checked if kind == "suite" && is_repeated(&all[start..]) => continue,
                 RemarkClass::Checked if kind == "suite" => (Tint::Faint, "suite", reason),
                 RemarkClass::Checked => continue,
                 // Its reason repeats a finding.

@@ -104,7 +104,13 @@ pub(super) fn run(
             }
         }
         Event::Phase(text) => tell(&format!("{text}\n")),
-        Event::Found(find) => announcer.on_finding(find),
+        Event::Found(find) => {
+            announcer.on_finding(find);
+            if has_programs {
+                // The counts of the last status would deny this finding until its run is counted.
+                heartbeat::set_status("checking that finding");
+            }
+        }
     };
     let options = Options {
         is_guided: search == Search::Guided,

@@ -159,10 +159,7 @@ fn explain_hang(violation: &mut Violation, observed: &[Observed], timed_out: Opt
     // A service that is not ready should not be idle.
     let lists_idle = violation.property == READY_AFTER_HEAL.0;
     violation.story.extend(waits::describe(observed, timed_out, lists_idle, end));
-    // That property names the service itself.
-    if violation.property != READY_AFTER_HEAL.0 {
-        story::extend_lead(&mut violation.story, describe_restart_loop(end));
-    }
+    story::extend_lead(&mut violation.story, describe_restart_loop(end));
     let has_ended = violation.check == "command" && timed_out.is_none();
     story::extend_lead(&mut violation.story, waits::describe_decisive(observed, timed_out, has_ended, end));
 }
