@@ -179,8 +179,8 @@ impl Variations<'_> {
         };
         let is_among = |tests: &[String]| matches!(&new.test, Test::Named(name) if tests.contains(name));
         match (&old.occasion, &new.occasion) {
-            // The cause names the first test that fails, which depends on their order.
-            (Occasion::AfterHeal, Occasion::AfterHeal) => old.test != new.test,
+            // The cause names the first test that fails and counts the others. Both change with the suite.
+            (Occasion::AfterHeal { .. }, Occasion::AfterHeal { .. }) => old != new,
             (one, other) if one == other => {
                 let Lookup { missing, successors, is_displaced, .. } = self.present_requests();
                 is_among(&successors) || (missing == Some(Doubt::MissingTest) && !is_displaced)

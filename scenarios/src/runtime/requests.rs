@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use shaketable_reports::counted;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::protocol::internal::RequestSelector;
 use shaketable_verdicts::suite::{Start, Test};
@@ -63,10 +64,14 @@ pub(crate) struct SuiteCause {
 pub(crate) enum Occasion {
     LostResponse(String),
     Refusal(String),
-    AfterHeal,
+    /// A known failure must not waive a run in which further tests fail, so those are counted.
+    AfterHeal {
+        others: u64,
+    },
 }
 
 const INDIRECT: &str = " in another test";
+const AFTER_HEAL: &str = " still fails after the heal";
 
 /// Returns a test as the subject of a sentence.
 pub(crate) fn subject(test: &Test) -> String {
@@ -82,7 +87,8 @@ impl fmt::Display for SuiteCause {
         match &self.occasion {
             Occasion::LostResponse(kind) => write!(f, "{test} fails when the response to `{kind}` is lost{place}"),
             Occasion::Refusal(kind) => write!(f, "{test} fails when `{kind}` is refused{place}"),
-            Occasion::AfterHeal => write!(f, "{test} still fails after the heal"),
+            Occasion::AfterHeal { others: 0 } => write!(f, "{test}{AFTER_HEAL}"),
+            Occasion::AfterHeal { others } => write!(f, "{test}{AFTER_HEAL} (with {})", counted(*others, "other test")),
         }
     }
 }
@@ -97,9 +103,17 @@ impl SuiteCause {
             let (subject, kind) = text.strip_suffix(end)?.rsplit_once(middle)?;
             Some((subject, occasion(kind.to_owned())))
         };
+        let after_heal = || {
+            let (subject, rest) = text.rsplit_once(AFTER_HEAL)?;
+            let others = match rest {
+                "" => 0,
+                _ => rest.strip_prefix(" (with ")?.split_once(' ')?.0.replace(',', "").parse().ok()?,
+            };
+            Some((subject, Occasion::AfterHeal { others }))
+        };
         let (subject, occasion) = at_request(" fails when the response to `", "` is lost", Occasion::LostResponse)
             .or_else(|| at_request(" fails when `", "` is refused", Occasion::Refusal))
-            .or_else(|| Some((text.strip_suffix(" still fails after the heal")?, Occasion::AfterHeal)))?;
+            .or_else(after_heal)?;
         let test = match subject.strip_suffix('`') {
             Some(named) => Test::Named(named.split_once("the test `")?.1.to_owned()),
             None => Test::Whole,
@@ -147,7 +161,8 @@ mod tests {
         let names = ["adds", "the test `a` fails when `b` is refused in another test"];
         for test in names.map(|name| Test::Named(name.to_owned())).into_iter().chain([Test::Whole]) {
             let [lost, refused] = [Occasion::LostResponse, Occasion::Refusal].map(|at| at("POST /add/*".to_owned()));
-            for (occasion, is_indirect) in [(lost, true), (refused, false), (Occasion::AfterHeal, false)] {
+            let after_heal = [0, 1, 1_200].map(|others| (Occasion::AfterHeal { others }, false));
+            for (occasion, is_indirect) in [(lost, true), (refused, false)].into_iter().chain(after_heal) {
                 let cause = SuiteCause { test: test.clone(), occasion, is_indirect };
                 assert_eq!(SuiteCause::read(&format!("a clock fault: {cause}")), Some(cause));
             }

@@ -135,6 +135,7 @@ static int test_store(void) {
 
 static int test_web(void) {
     expect("counts a visit", fetch("POST /reset") == BROKEN ? BROKEN : fetch("POST /visits"), 1);
+    if (has("visits-twice")) expect("counts a second visit", fetch("POST /visits"), 2);
     // This stands for a fixture that a failed test does not remove.
     if (has("leaves-data") && failures) fclose(fopen("leftover", "w"));
     expect("finds no leftover", access("leftover", F_OK), -1);

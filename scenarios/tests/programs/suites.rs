@@ -201,6 +201,24 @@ fn a_service_must_recover_from_the_faults_of_its_store() {
     );
 }
 
+#[test]
+fn a_known_failure_after_the_heal_hides_no_further_test() {
+    let project = Project::new("suite", "known-recovery");
+    let run = |tests: &str, options: &[&str], code| {
+        let restart = "[[fault]]\nkill = { node = 'store', at = '500ms', for = '1s' }\n";
+        let scenario = file(&project.0, "s.toml", &(application("never-reconnects", tests) + restart));
+        project.expect(&[&["run", &scenario, "--seed=0"], options].concat(), code)
+    };
+    let is_known = |tests: &str| {
+        run(tests, &["--known=known.md", "--report=new.md"], 1);
+        let report = fs::read_to_string(project.0.join("new.md")).expect("a report");
+        report.contains("0 new, 0 regressed, 1 known")
+    };
+    run("", &["--report=known.md"], 1);
+    assert_eq!([is_known(""), is_known("visits-twice")], [true, false]);
+    assert_has(&run("visits-twice", &[], 1), &["`counts a visit` still fails after the heal (with 1 other test)"]);
+}
+
 /// Returns the effects of seed 0 that have a text.
 fn effects(project: &Project, scenario: &str, text: &str) -> Vec<String> {
     let trace = project.trace(scenario);

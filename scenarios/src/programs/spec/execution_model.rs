@@ -99,6 +99,8 @@ pub(in crate::programs) enum Feature {
     ProgressMarks,
     /// A suite starts at its project's own path.
     ProjectInPlace,
+    /// The cause of a failure after the heal counts the other failed tests.
+    CountedFailures,
 }
 
 impl Feature {
@@ -115,7 +117,7 @@ impl Feature {
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls | StartupControl | RustNames => 4,
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
             AllRequests | ProjectAsOnHost | HostPorts | ShortWrites => 5,
-            ProgressMarks | ProjectInPlace => 6,
+            ProgressMarks | ProjectInPlace | CountedFailures => 6,
         }
     }
 }

@@ -11,6 +11,7 @@ use super::Finding;
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::SUITE_AS_LOAD;
 use crate::programs::machine::suite::{Attempt, Observed};
+use crate::programs::spec::execution_model::Feature;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{Occasion, RequestReport, SuiteCause, subject};
@@ -36,7 +37,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     let titles = &Vec::from_iter(observed.attempts.iter().flat_map(Attempt::titles));
     let (load, checks) = split(run.outcome, observed, heal, titles);
     let mut recovery = Recovery::new(load, checks);
-    let Recovered { passed, unrepeatable, finding, .. } = loop {
+    let Recovered { passed, unrepeatable, failed, finding } = loop {
         let starts = match recovery.step() {
             Step::Run(Control::Baseline) => {
                 Vec::from_iter(run.suite_baseline()?.map(|(calm, _)| calm.start_by_titles(titles)))
@@ -56,15 +57,17 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         return Ok(RequestReport { cleared: passed, ..RequestReport::default() });
     };
     let attempt = observed.attempts.last().expect("the test has failed in it").by_titles(titles);
-    let mut finding = describe(&attempt, test, reason);
+    let is_counted = |other: &&Test| **other != test && run.program.model.has(Feature::CountedFailures);
+    let others = failed.iter().filter(|other| **other != Test::Whole).filter(is_counted).count() as u64;
+    let mut finding = describe(&attempt, test, others, reason);
     extend_lead(&mut finding.story, observed.errors.last());
     run.report_finding(finding);
     Ok(RequestReport::default())
 }
 
-fn describe(last: &Attempt, test: Test, reason: Reason) -> Finding {
+fn describe(last: &Attempt, test: Test, others: u64, reason: Reason) -> Finding {
     let (failure, after) = (last.failure(&test), last.end_of(&test));
-    let cause = SuiteCause { test, occasion: Occasion::AfterHeal, is_indirect: false };
+    let cause = SuiteCause { test, occasion: Occasion::AfterHeal { others }, is_indirect: false };
     let mut story = vec![format!("{cause}, and passes without the faults")];
     story.extend(failure.message().map(|message| format!("its message: {message}")));
     story.push(String::from(match reason {
