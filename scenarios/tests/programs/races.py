@@ -148,6 +148,13 @@ def wrong_password(db: Database) -> int:
     return 401
 
 
+def enrol(db: Database) -> int:
+    """Its first race gives a clean error, and its second loses an update."""
+    if not db("SELECT buyer FROM orders"):
+        db("INSERT INTO orders VALUES (1); COMMIT; BEGIN")
+    return pay(db, "")
+
+
 def transfer(db: Database, source: int, target: int) -> int:
     changes = [(source, -1), (target, 1)]
     for wallet, change in sorted(changes) if IS_FIXED else changes:
@@ -239,6 +246,7 @@ ROUTES: dict[str, Callable[[Database], int]] = {
     "reserve-ann": lambda db: reserve(db, 1),
     "reserve-bob": lambda db: reserve(db, 2),
     "login": wrong_password,
+    "enrol": enrol,
     "forbidden": lambda _: 403,
     "shared": with_shared_connection,
     "lend": lambda db: transfer(db, 1, 2),

@@ -176,6 +176,14 @@ fn one_worker_is_no_pass_and_one_connection_hides_no_race() {
 
 #[test]
 #[ignore = "nightly"]
+fn a_server_error_hides_no_lost_data_of_its_pair() {
+    let hunted = Application::new("error").call(&["enrol"], "").json(HUNT, 1);
+    let found = hunted["found"].as_array().expect("a list");
+    assert_eq!(Vec::from_iter(found.iter().map(|one| &one["signature"])), ["race/error", "race/state"]);
+}
+
+#[test]
+#[ignore = "nightly"]
 fn each_operation_has_its_own_case_and_an_error_in_the_body_refuses() {
     let application = Application::new("graphql");
     let hunted = application.call(&["+pay", "+register", "+optimistic"], "").json(HUNT, 1);

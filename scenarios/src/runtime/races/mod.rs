@@ -113,6 +113,8 @@ pub(crate) struct RaceReport {
     pub(crate) masks: Masks,
     /// Whether no other trial can have a result either.
     pub(crate) is_hopeless: bool,
+    /// Whether a request has a new server error, although the tables are valid.
+    pub(crate) is_only_error: bool,
 }
 
 impl Pair {

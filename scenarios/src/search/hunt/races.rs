@@ -27,6 +27,9 @@ pub(crate) struct RaceList {
     /// The number of pairs without trials, because one request has a token from the other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     dependent: Option<NonZero<usize>>,
+    /// The trials that have failed with a server error, but with valid tables.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    errors: Vec<RaceTrial>,
     /// The masked columns, and the tables that change while idle.
     varying: BTreeSet<String>,
     busy: BTreeSet<String>,
@@ -44,12 +47,13 @@ impl RaceList {
         self.trials.all().is_empty()
     }
 
-    /// Returns the trials that a shard has yet to run. A pair that has failed has its result, and
-    /// so has one whose requests cannot be sent at once. A shard owns whole pairs, because their
+    /// Returns the trials that a shard has yet to run. A pair that has left wrong data has its
+    /// result, and so has one whose requests cannot be sent at once. A server error does not end a
+    /// pair, because another interleaving may lose data. A shard owns whole pairs, because their
     /// trials share control runs.
     pub(super) fn pending(&self, shard: Shard) -> impl Iterator<Item = &RaceTrial> {
         let is_open = |results: &[State]| !matches!(pair_result(results), Some(State::Failed | State::Inapplicable));
-        let pairs = self.pairs().into_iter().enumerate();
+        let pairs = self.pairs_without(&self.errors).into_iter().enumerate();
         let own = pairs.filter_map(|(index, (pair, results))| (shard.owns(index) && is_open(&results)).then_some(pair));
         let own = BTreeSet::from_iter(own);
         let all = self.trials.all().iter();
@@ -62,7 +66,8 @@ impl RaceList {
     }
 
     /// Adds the trial without a hold after this one. A held statement also stops the other request
-    /// if they share one connection, on which their statements could otherwise alternate.
+    /// if they share one connection, on which their statements could otherwise alternate. After a
+    /// server error, the pair is known to interfere, perhaps between its statements too.
     fn add_unheld(&mut self, after: &RaceTrial) {
         let unheld = RaceTrial { pair: after.pair.clone(), hold: None };
         let index = |wanted: &RaceTrial| self.trials.all().iter().position(|(trial, _)| trial == wanted);
@@ -78,7 +83,8 @@ impl RaceList {
         let Some(report) = report else { return };
         self.varying.extend(report.masks.varying.iter().cloned());
         self.busy.extend(report.masks.busy.iter().cloned());
-        if report.result.is_queued {
+        self.errors.extend(report.is_only_error.then(|| trial.clone()));
+        if report.result.is_queued || report.is_only_error {
             self.add_unheld(trial);
         }
         if report.is_hopeless {
@@ -90,6 +96,7 @@ impl RaceList {
 
     pub(super) fn merge(&mut self, other: RaceList) {
         self.trials.merge(other.trials);
+        self.errors.extend(other.errors);
         self.omitted = self.omitted.max(other.omitted);
         self.dependent = self.dependent.max(other.dependent);
         self.varying.extend(other.varying);
@@ -98,9 +105,16 @@ impl RaceList {
 
     /// Returns the results of each pair's trials so far.
     fn pairs(&self) -> BTreeMap<&Pair, Vec<State>> {
+        self.pairs_without(&[])
+    }
+
+    fn pairs_without(&self, omitted: &[RaceTrial]) -> BTreeMap<&Pair, Vec<State>> {
         let mut pairs: BTreeMap<&Pair, Vec<State>> = BTreeMap::new();
         for (trial, state) in self.trials.all() {
-            pairs.entry(&trial.pair).or_default().extend((!state.is_open()).then_some(state));
+            pairs
+                .entry(&trial.pair)
+                .or_default()
+                .extend((!state.is_open() && !omitted.contains(trial)).then_some(state));
         }
         pairs
     }

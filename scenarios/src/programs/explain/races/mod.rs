@@ -154,7 +154,8 @@ pub(super) fn judge(
         _ => run.note_doubt(trial, &verdict, &statuses),
     }
     let tables = Vec::from_iter(own.statements.iter().flat_map(|one| one.statement.tables()).map(String::as_str));
-    let report = RaceReport { result: TrialResult::new(&verdict, &masks, &tables), masks, is_hopeless: false };
+    let result = TrialResult::new(&verdict, &masks, &tables);
+    let report = RaceReport { result, masks, is_hopeless: false, is_only_error: verdict == Verdict::NewError };
     // The overlap takes the place of a fault.
     let coverage = &mut run.outcome.run.coverage;
     EvidenceCounter::FaultActed.count_if(report.result.has_passed() && coverage.faults_acted == 0, coverage);
@@ -214,7 +215,12 @@ impl Examination<'_> {
             false => "requests must not be random, or expire within seconds",
         };
         self.remark(RemarkClass::Gap, UNTESTED, &reason, remedy);
-        RaceReport { result: TrialResult::UNDECIDED, masks: Masks::default(), is_hopeless: *is_general }
+        RaceReport {
+            result: TrialResult::UNDECIDED,
+            masks: Masks::default(),
+            is_hopeless: *is_general,
+            is_only_error: false,
+        }
     }
 
     fn race_control(&mut self, trial: &RaceTrial, control: Control) -> Result<Option<Execution>, Cancelled> {
