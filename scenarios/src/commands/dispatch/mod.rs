@@ -281,6 +281,7 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
 fn first_status(command: &Command) -> Option<&'static str> {
     match command {
         Command::Hunt(_) => Some("starting the system"),
+        Command::Regress { what: regress::Regress::Add { .. } } => Some("measuring the case"),
         Command::Regress { .. } => Some("running the regression cases"),
         #[cfg(feature = "programs")]
         Command::Inspect(args) if args.boot || args.operations => Some("starting the system"),
