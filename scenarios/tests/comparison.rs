@@ -194,6 +194,7 @@ fn a_fault_at_time_zero_counts_no_node_as_down() {
             (&run("crash={node=n1"), 0, "pass"),
             (&run("pause={node=random"), 0, "pass"),
             (&run("crash={node=[n1,n2]"), 4, "max-down"),
+            (&(run("pause={node=all,max-down=any,for=900ms") + " --set=expect.max-outage=500ms"), 1, "liveness/outage"),
         ],
     );
 }
@@ -224,13 +225,21 @@ fn a_note_names_a_choice_that_the_seeds_ignore() {
         &directory,
         &[
             (&format!("{swarm} --set=raft.read=read-index,log"), 0, "`raft.read=read-index` is the default"),
-            ("run s.toml --seed=0 --strategy=auto --set=heal={}", 0, "no faults are generated for s.toml"),
-            ("hunt s.toml --runs=1 --from=0 --set=heal={}", 0, "less than 3s follow its heal"),
+            ("run s.toml --seed=0 --strategy=auto --set=heal={within=2s}", 0, "no faults are generated for s.toml"),
+            ("hunt s.toml --runs=1 --from=0 --set=heal={within=2s}", 0, "its recovery bound is below 3s"),
         ],
     );
     let fixed = format!("{swarm} --set=raft.read=read-index,log --set=swarm.config=none");
     let output = command(&Vec::from_iter(fixed.split(' '))).current_dir(&directory).output().unwrap();
     assert!(!String::from_utf8_lossy(&output.stderr).contains("note"), "{output:?}");
+}
+
+#[test]
+fn the_default_recovery_bound_leaves_time_for_generated_faults() {
+    let run = |strategy| format!("run s.toml --seed=0 --set=heal={{}} --set=fault=[] --strategy={strategy}");
+    let faults =
+        |strategy| column(&json_in(&failover("set-default-bound"), &run(strategy)), "/evidence/with-effective-faults");
+    assert_eq!([faults("file"), faults("auto")], [[0], [1]]);
 }
 
 #[test]

@@ -31,8 +31,8 @@ pub(crate) fn note_ignored_choices(scenarios: &[Scenario]) {
         let (name, time) = (first.path.display(), first.fault_model().patience.times(ELECTIONS));
         let others = Some(scripted.count()).filter(|&count| count > 0).map(|count| format!(" and {count} more"));
         tell_once(format!(
-            "note: no faults are generated for {name}{}, because less than {time} follow its heal; raise `duration`, \
-             and any `within` in [heal]\n",
+            "note: no faults are generated for {name}{}, because its recovery bound is below {time}; raise \
+             `within` in [heal]\n",
             others.unwrap_or_default()
         ));
     }
@@ -164,7 +164,7 @@ impl Scenario {
     /// would be blamed for missing that bound. Runs of programs are extended instead.
     pub(crate) fn is_scripted(&self) -> bool {
         let patience = self.fault_model().patience;
-        !self.protocol.hosted && self.plan.heal.is_some_and(|heal| heal.within < patience.times(ELECTIONS))
+        !self.protocol.hosted && self.plan.recovery_bound(false).is_some_and(|bound| bound < patience.times(ELECTIONS))
     }
 
     /// Returns a scenario of programs with the default recovery bound, if its own is too short for
