@@ -179,7 +179,7 @@ impl Variations<'_> {
         };
         let is_among = |tests: &[String]| matches!(&new.test, Test::Named(name) if tests.contains(name));
         match (&old.occasion, &new.occasion) {
-            // The cause names the first test that fails and counts the others. Both change with the suite.
+            // The first failing test and the count of the others both change with the suite.
             (Occasion::AfterHeal { .. }, Occasion::AfterHeal { .. }) => old != new,
             (one, other) if one == other => {
                 let Lookup { missing, successors, is_displaced, .. } = self.present_requests();

@@ -102,7 +102,7 @@ fn success<S: Spec>(operation: &Operation<S>) -> Option<Instant> {
 }
 
 impl Waits {
-    /// Returns the measurements of the finished run with this history. Its workload ends at `until`.
+    /// Returns the measurements of a finished run, whose workload has ended at `until`.
     pub fn sample<S: Spec>(&self, history: &History<S>, until: Option<Instant>) -> RunSample<'_> {
         let (outage, timeout) = (self.longest.duration, self.timeout);
         let (key_outage, unavailable_keys) = self.key_outages(history);

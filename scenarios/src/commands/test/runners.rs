@@ -1,4 +1,4 @@
-//! Makes known test runners print each result, run one test at a time, and continue after a failure.
+//! Makes known test runners print each result, run tests serially, and continue after a failure.
 
 use std::path::Path;
 

@@ -181,8 +181,8 @@ mod tests {
 
     use super::*;
 
-    /// Each letter is a statement, and `Z` affects no row. A final `!` refuses, and a final `^` needs
-    /// the first response.
+    /// Each letter is a statement, and `Z` affects no row. A final `!` refuses, and a final `^`
+    /// needs the first response.
     fn writer((index, letters): (usize, &&str)) -> Writer {
         let statements = Vec::from_iter(letters.trim_end_matches(['!', '^']).chars().map(Statement::of_letter));
         Writer {

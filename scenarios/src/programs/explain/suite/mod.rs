@@ -4,7 +4,8 @@
 //! - `comparison` handles faults at requests, and `recovery` all others.
 //! - `repetition` confirms the failure of a comparison with other seeds.
 //! - `failure` reads a test's result, and its message.
-//! - `flaky` looks for failures without faults, and `unnamed` identifies the tests of progress marks.
+//! - `flaky` looks for failures without faults, and `unnamed` identifies the tests of progress
+//!   marks.
 
 mod baseline;
 mod comparison;
