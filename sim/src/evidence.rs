@@ -134,6 +134,8 @@ impl Remark {
     pub const UNFINISHED_SHARD: &str = "unfinished-shard";
     /// The kind of the gap of a test suite that no fault can reach.
     pub const UNTESTED_SUITE: &str = "untested-suite";
+    /// The kind of the gap of concurrent requests that a server has handled one after the other.
+    pub const QUEUED_REQUESTS: &str = "queued-requests";
     /// The kind of the gap of a test that has failed in a long outage, and cannot run twice.
     pub const UNREPEATABLE_TEST: &str = "unrepeatable-test";
     /// The kind of the gap of a test that keeps failing after a long outage and a restart.

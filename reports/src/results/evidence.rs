@@ -202,7 +202,12 @@ impl Evidence<'_> {
         } else if self.has_unfinished_list() {
             ("no fault was injected", "give the hunt more time or runs")
         } else if prevents_pass && self.0.never_struck.is_empty() && self.0.property("command/suite").is_some() {
-            ("no fault was injected", "check that the command and its filter select tests that change data")
+            let is_queued = Remark::all(RemarkClass::Gap, self.0).iter().any(|gap| gap.kind == Remark::QUEUED_REQUESTS);
+            let remedy = match is_queued {
+                true => "no two requests overlapped either",
+                false => "check that the command and its filter select tests that change data",
+            };
+            ("no fault was injected", remedy)
         } else if prevents_pass || !self.0.never_struck.is_empty() {
             (
                 "no fault was injected",

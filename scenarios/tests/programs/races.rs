@@ -138,6 +138,21 @@ fn a_hold_outlasts_a_slow_request_and_a_refusal_may_be_counted() {
 
 #[test]
 #[ignore = "nightly"]
+fn a_slow_request_is_not_mistaken_for_a_mutex() {
+    let application = Application::new("slow");
+    let project = application
+        .call(&["pay", "slow"], "race = { first = 'POST /pay', second = 'POST /slow', hold = 'UPDATE wallets' }");
+    let run = |seconds: &str, code| {
+        file(&project.0, "races.py", &include_str!("races.py").replace("sleep(0.6)", &format!("sleep({seconds})")));
+        project.json("run s.toml --seed=0", code).to_string()
+    };
+    assert_has(&run("2.5", 1), &["race/state"]);
+    // No hold is this long, so the trial shows nothing.
+    assert!(!run("12", 4).contains("queued-requests"));
+}
+
+#[test]
+#[ignore = "nightly"]
 fn a_hunt_says_why_it_cannot_read_the_tables() {
     let application = Application::new("denied");
     let project = application.call(&["pay"], "");
@@ -170,7 +185,13 @@ fn one_worker_is_no_pass_and_one_connection_hides_no_race() {
     let application = Application::new("queued");
     assert_eq!(application.hunt(&["shared"], 0, 1)["found"][0]["signature"], "race/state");
     file(&application.0.0, "single", "");
-    let gaps = ["queued-requests", "1 not tested", "unpaired-requests", "`POST /forbidden` (403)"];
+    let gaps = [
+        "queued-requests",
+        "1 not tested",
+        "unpaired-requests",
+        "`POST /forbidden` (403)",
+        "no two requests overlapped",
+    ];
     assert_has(&application.hunt(&["pay", "forbidden"], 0, 4).to_string(), &gaps);
 }
 

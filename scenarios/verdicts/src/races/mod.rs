@@ -114,7 +114,7 @@ pub enum Overlap {
     Together,
     /// One has reached the database only after the other, as with one worker or a mutex.
     Queued,
-    /// The statement to hold was not sent.
+    /// The statement to hold was not sent, or could not be held until the other request was due.
     Missed,
 }
 

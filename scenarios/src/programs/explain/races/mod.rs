@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use shaketable_reports::counted;
 use shaketable_sim::history::Outcome;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::{EvidenceCounter, RemarkClass};
+use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{self, Violation};
 use shaketable_verdicts::Step;
@@ -170,7 +170,7 @@ impl Examination<'_> {
                 let reason = "concurrent requests that reached the database one after the other";
                 let remedy = "if the server has one worker or one database connection, give it at least two; \
                     a mutex has the same effect, but protects only one process";
-                return self.remark(RemarkClass::Gap, "queued-requests", reason, remedy);
+                return self.remark(RemarkClass::Gap, Remark::QUEUED_REQUESTS, reason, remedy);
             }
             Verdict::Unchanged => {
                 let reason = printable(&format!("{}, because no compared table changes", trial.pair));

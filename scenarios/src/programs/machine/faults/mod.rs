@@ -14,6 +14,7 @@ use shaketable_guest::network::Addressing;
 use shaketable_guest::{Flow, Packet};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{ApplicationFault, Disturbance, DnsError, ProgramEvent};
+use shaketable_sim::time::Instant;
 
 use super::config::Config;
 use super::races::Races;
@@ -174,7 +175,13 @@ impl Faults {
         self.tasks.insert(machine, Vec::from_iter(update));
     }
 
-    pub(super) fn on_send(&mut self, from: NodeId, to: NodeId, packet: &Packet, config: &Config) -> Fate {
+    pub(super) fn on_send(
+        &mut self,
+        (from, to): (NodeId, NodeId),
+        packet: &Packet,
+        now: Instant,
+        config: &Config,
+    ) -> Fate {
         let segment = Flow::of(packet);
         if self.has_stale_address(packet, config) {
             // Linux would soon report an unreachable host, instead of retrying for minutes.
@@ -187,7 +194,7 @@ impl Faults {
         if self.blocked.contains(&flow) {
             return Fate::Dropped;
         }
-        if let Some(fate) = self.on_data((flow, kind), packet.payload(), config) {
+        if let Some(fate) = self.on_data((flow, kind), packet.payload(), now, config) {
             return fate;
         }
         let Some(responding) = self.connections.observe(from, to, flow, kind) else { return Fate::Sent };

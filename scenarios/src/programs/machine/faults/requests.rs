@@ -3,6 +3,7 @@
 use shaketable_guest::{Flow, Packet, SegmentKind};
 use shaketable_sim::faults::trigger::Phase;
 use shaketable_sim::protocol::internal::{Disturbance, ProgramEvent, RequestSelector};
+use shaketable_sim::time::Instant;
 
 use super::connections::Found;
 use super::{Active, Fate, Faults};
@@ -30,7 +31,13 @@ impl Active {
 
 impl Faults {
     /// Decodes a segment that is being sent. Returns its fate if a fault takes it.
-    pub(super) fn on_data(&mut self, (flow, kind): (Flow, SegmentKind), data: &[u8], config: &Config) -> Option<Fate> {
+    pub(super) fn on_data(
+        &mut self,
+        (flow, kind): (Flow, SegmentKind),
+        data: &[u8],
+        now: Instant,
+        config: &Config,
+    ) -> Option<Fate> {
         let SegmentKind::Transfer { sent, .. } = kind else { return None };
         let Found { connection, serial, is_from_server, conversation } = self.connections.find(flow)?;
         let mut messages = conversation.decode(is_from_server, sent, data, config.program.model)?;
@@ -39,7 +46,8 @@ impl Faults {
             mask_name(&config.program, &mut class.detail);
         }
         let data = &data[data.len() - messages.length..];
-        let segment = Segment { connection, serial, flow, is_from_server, data, conversation, messages: &messages };
+        let segment =
+            Segment { connection, serial, flow, is_from_server, data, conversation, messages: &messages, sent_at: now };
         if self.races.observe(&segment, self.requests.after_test(), config) {
             // The suite ends here, and its connections would occupy workers and hold locks.
             self.connections.remove_all(connection.client).into_iter().for_each(|open| self.reset(open));

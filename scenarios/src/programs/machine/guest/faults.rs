@@ -137,7 +137,7 @@ impl Guest {
 
     /// Returns whether the faults let a packet leave the machine.
     pub(super) fn admit_packet(&self, to: NodeId, packet: &Packet, io: &mut Io<'_>) -> bool {
-        let fate = self.cluster.faults.borrow_mut().on_send(self.me, to, packet, &self.config);
+        let fate = self.cluster.faults.borrow_mut().on_send((self.me, to), packet, io.monotonic, &self.config);
         let (fault, effect) = match fate {
             Fate::Sent => return true,
             Fate::Dropped => return false,

@@ -21,6 +21,7 @@ use crate::programs::machine::config::Config;
 use crate::programs::machine::host::{Host, Hosts};
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::requests::http::{Extent, Response};
+use crate::programs::spec::execution_model::Feature;
 
 /// Background work has ended after this time without a write. Queues are often polled every 2 s.
 const QUIET: Span = Span::millis(2_200);
@@ -30,6 +31,9 @@ const BLOCKED: Span = Span::millis(400);
 
 /// Neither wait lasts longer than this many of its periods, because a job may never be quiet.
 const MAX_PERIODS: u64 = 3;
+
+/// A longer hold could make a correct server fail with one of its own timeouts.
+const MAX_HOLD: Span = Span::secs(10);
 
 /// The time for a response or a dump.
 const TIMEOUT: Span = Span::secs(60);
@@ -88,6 +92,8 @@ pub(in crate::programs) struct Driver {
     clients: Vec<Client>,
     statuses: [Status; 2],
     has_overtaken: bool,
+    /// Whether the hold has ended before the other request was due at the database.
+    is_cut_short: bool,
     query: Option<Query>,
     accounts: Accounts,
     /// Whether the last command could not connect or log in.
@@ -115,6 +121,7 @@ impl Driver {
             clients: Vec::new(),
             statuses: Default::default(),
             has_overtaken: false,
+            is_cut_short: false,
             query: None,
             accounts: Accounts::default(),
             is_login_refused: false,
@@ -254,9 +261,13 @@ impl Driver {
             Step::AwaitHold(_) => self.gate.wanted = None,
             Step::ReleaseAfter(index) => {
                 self.has_overtaken = !self.is_open(index);
-                // Without a statement in progress, it may only wait for another service.
+                // Without a statement in progress, it may only be slow, or wait for another service.
+                let is_adaptive = config.program.model.has(Feature::AdaptiveHolds);
+                let usual = if is_adaptive { self.script.requests[index].duration } else { Span::ZERO };
+                let patience = usual.max(BLOCKED).times(MAX_PERIODS);
+                self.is_cut_short = patience > MAX_HOLD;
                 let is_blocked = self.is_quiet(self.gate.messages, BLOCKED, now)
-                    && (self.gate.has_unanswered() || elapsed >= BLOCKED.times(MAX_PERIODS));
+                    && (self.gate.has_unanswered() || elapsed >= patience.min(MAX_HOLD));
                 if !self.has_overtaken && !is_blocked {
                     return Ok(false);
                 }
@@ -315,6 +326,7 @@ impl Driver {
         let overlap = match self.gate.phase {
             Phase::Before if has_hold => Overlap::Missed,
             _ if self.has_overtaken || self.gate.has_overlap(self.script.database.server) => Overlap::Together,
+            _ if self.is_cut_short => Overlap::Missed,
             _ => Overlap::Queued,
         };
         Trial {

@@ -13,6 +13,7 @@ mod recording;
 mod script;
 
 use shaketable_guest::Flow;
+use shaketable_sim::time::Instant;
 
 use super::config::Config;
 use super::faults::Connection;
@@ -33,6 +34,8 @@ pub(super) struct Segment<'a> {
     pub(super) data: &'a [u8],
     pub(super) conversation: &'a Conversation,
     pub(super) messages: &'a Messages,
+    /// By the monotonic clock of the sender's node. Without clock faults, those of all nodes agree.
+    pub(super) sent_at: Instant,
 }
 
 #[derive(Default)]

@@ -5,6 +5,7 @@ use std::mem::take;
 
 use serde::{Deserialize, Serialize};
 use shaketable_sim::digest::digest_of;
+use shaketable_sim::time::{Instant, Span};
 use shaketable_verdicts::races::Status;
 
 use super::{Segment, content};
@@ -28,6 +29,8 @@ pub(super) struct Request {
     pub(super) bytes: Vec<u8>,
     /// The status that the suite has got.
     pub(super) status: Status,
+    /// How long the suite has waited for the response.
+    pub(super) duration: Span,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -44,6 +47,7 @@ pub(super) struct Exchange {
     pub(super) database: Option<Database>,
     /// The number of requests in its bytes. Only a pipeline has several.
     requests: usize,
+    sent_at: Instant,
     /// The beginning of its response.
     response: Vec<u8>,
     /// The index of each statement without a result, by its connection and its id.
@@ -95,9 +99,10 @@ impl Exchange {
     fn new(server: Server, position: u64, after_test: &str) -> Exchange {
         Exchange {
             writer: Writer { after_test: after_test.to_owned(), position, ..Writer::default() },
-            request: Request { server, bytes: Vec::new(), status: Status::Unsent },
+            request: Request { server, bytes: Vec::new(), status: Status::Unsent, duration: Span::ZERO },
             database: None,
             requests: 0,
+            sent_at: Instant::ZERO,
             response: Vec::new(),
             awaited: BTreeMap::new(),
         }
@@ -135,11 +140,12 @@ impl Recording {
 
     pub(super) fn on_http(&mut self, segment: &Segment<'_>, position: u64, after_test: &str) {
         if segment.is_from_server {
-            return self.on_response(segment.serial, segment.data);
+            return self.on_response(segment.serial, segment.data, segment.sent_at);
         }
         self.close_answered();
         let known = self.open.remove(&segment.serial);
         let mut exchange = known.unwrap_or_else(|| Exchange::new(segment.server(), position, after_test));
+        exchange.sent_at = segment.sent_at;
         if exchange.request.bytes.len() <= MAX_REQUEST_BYTES {
             exchange.request.bytes.extend(segment.data);
         }
@@ -150,9 +156,10 @@ impl Recording {
         self.open.insert(segment.serial, exchange);
     }
 
-    fn on_response(&mut self, connection: u64, data: &[u8]) {
+    fn on_response(&mut self, connection: u64, data: &[u8], now: Instant) {
         let Some(mut exchange) = self.open.remove(&connection) else { return };
         exchange.response.extend(data);
+        exchange.request.duration = now.max(exchange.sent_at).since(exchange.sent_at);
         let response = exchange.request.response(&exchange.response);
         exchange.request.status = response.as_ref().map_or(Status::Unsent, |response| Status::Code(response.status));
         let is_partial = match response {
@@ -262,7 +269,9 @@ mod tests {
             exchange.request.bytes = expand(request);
             exchange.writer.on_route = recording.number("", "POST /".to_owned());
             recording.open.insert(position, exchange);
-            expand(&format!("HTTP/1.0 {response}")).chunks(1).for_each(|byte| recording.on_response(position, byte));
+            for byte in expand(&format!("HTTP/1.0 {response}")).chunks(1) {
+                recording.on_response(position, byte, Instant::ZERO);
+            }
         }
         recording.finished()
     }
