@@ -160,6 +160,7 @@ fn a_node_without_a_replica_is_needed_and_need_not_catch_up() {
     assert_eq!(shake(Vec::new(), said).0.verdict, Verdict::Pass);
     let Verdict::Violation(blamed) = shake(Vec::new(), Said::default()).0.verdict else { panic!("it was not blamed") };
     assert_eq!(blamed.signature(), "liveness/catch-up");
+    assert!(blamed.story[0].contains(" has not caught up within the recovery bound of "), "{blamed:?}");
     // A heal restarts a registry that was to stay down, because nothing works without it. One of
     // the other nodes may stay down.
     let gone =

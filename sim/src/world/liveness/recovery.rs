@@ -170,9 +170,15 @@ impl Core<'_> {
             (0, 1..) => "catch-up",
             (0, 0) => "membership-change",
         };
-        let (at, elapsed) = (healed.at, self.now.since(healed.at));
+        let symptom = match overdue {
+            Party::Class { is_read: true } => "no read has succeeded".to_owned(),
+            Party::Class { is_read: false } => "no write has succeeded".to_owned(),
+            Party::Client(client) => format!("no operation of {client} has succeeded"),
+            Party::Node(node) => self.with_node_names(&format!("{node} has not caught up")),
+            Party::Change => "a membership change has not completed".to_owned(),
+        };
         let mut story =
-            vec![format!("the faults ended at {at}; {elapsed} later a wait has reached the bound of {bound}")];
+            vec![format!("{symptom} within the recovery bound of {bound}; the faults ended at {}", healed.at)];
         story.extend([classes, clients, nodes, change].into_iter().flat_map(|lines| lines.into_iter().take(DESCRIBED)));
         let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
         story.push(describe_reachability(&up, &self.network));
