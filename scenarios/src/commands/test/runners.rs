@@ -3,14 +3,16 @@
 use std::path::Path;
 
 /// Each runner with its options. A group is omitted if the command has one of its conflicts.
-const OPTIONS: [(&str, &[&str], &[&str]); 14] = [
+const OPTIONS: [(&str, &[&str], &[&str]); 16] = [
     ("unittest", &["-v"], &["--verbose"]),
     ("manage.py", &["--verbosity=2"], &["--verbosity", "-v", "-v0", "-v1", "-v2", "-v3"]),
     ("jest", &["--verbose"], &[]),
     ("jest", &["--runInBand"], &["-i", "-w", "--maxWorkers"]),
+    ("jest", &["--no-bail"], &["--"]),
     ("vitest", &["--reporter=verbose"], &["--reporter"]),
     ("vitest", &["--no-file-parallelism"], &[]),
     ("mocha", &["--reporter=tap"], &["--reporter", "-R"]),
+    ("mocha", &["--no-bail"], &["--"]),
     ("rspec", &["--format=progress"], &["--format", "-f", "-fp", "-fd"]),
     ("rspec", &["--no-fail-fast"], &["--"]),
     ("ava", &["--tap"], &["-t"]),
@@ -140,7 +142,8 @@ mod tests {
         assert_eq!(completed("bundle exec rspec"), "bundle exec rspec --format=progress --no-fail-fast");
         assert_eq!(completed("pytest -vx"), "pytest -vx --maxfail=0");
         assert!(verbose(&["make".to_owned()]).1[0].1.contains("--maxfail=0"));
-        assert_eq!(completed("npx jest"), "npx jest --verbose --runInBand");
+        assert_eq!(completed("npx jest"), "npx jest --verbose --runInBand --no-bail");
+        assert_eq!(completed("mocha -b"), "mocha -b --reporter=tap --no-bail");
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
         assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");
         assert_eq!(completed("node --test a.js"), "node --test-reporter=tap --test a.js");
@@ -150,7 +153,7 @@ mod tests {
     fn a_script_passes_the_options_on_to_its_last_command() {
         let manifest = r#"{"scripts": {"test": "tsc && jest -i", "e2e": "vitest run", "all": "jest && eslint ."}}"#;
         let completed = |command| through_script(&shlex::split(command)?, manifest).map(|words| words.join(" "));
-        assert_eq!(completed("npm test").as_deref(), Some("npm test -- --verbose"));
+        assert_eq!(completed("npm test").as_deref(), Some("npm test -- --verbose --no-bail"));
         let vitest = "pnpm run e2e --reporter=tap";
         assert_eq!(completed(vitest), Some(format!("{vitest} --no-file-parallelism")));
         assert_eq!(["npm run all", "npm run missing", "npm"].map(completed), [None, None, None]);
@@ -158,8 +161,9 @@ mod tests {
 
     #[test]
     fn the_options_of_the_user_stay() {
-        for command in ["node_modules/.bin/mocha -R dot", "npx jest --verbose --maxWorkers=2", "make check"] {
-            assert_eq!(completed(command), command);
+        for command in ["node_modules/.bin/mocha -R dot", "npx jest --verbose --maxWorkers=2"] {
+            assert_eq!(completed(command), format!("{command} --no-bail"));
         }
+        assert_eq!(completed("make check"), "make check");
     }
 }
