@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::project::{Project, assert_has, case_of};
-use crate::common::{file, folder};
+use crate::common::{file, folder, one_screen};
 
 /// Fails after all other faults if its first sleep takes three seconds. Only the pause can
 /// cause that.
@@ -73,8 +73,19 @@ fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
 }
 
 #[test]
+fn a_finding_among_unrelated_faults_is_announced_once_and_without_them() {
+    let project = project("needed-announcement", ONE_PAUSE);
+    let screen = one_screen(&project.0, "hunt s.toml --strategy=file --from=0 --runs=9 --fail-fast", 1);
+    assert_has(&screen, &["FAILED", "fault pause app at 1s for 3s"]);
+    assert!(!screen.contains("kill") && !screen.contains("UPDATE"), "{screen}");
+    let case = screen.split("shaketable replay ").nth(1).and_then(|rest| rest.lines().next()).expect("a case");
+    assert_eq!(project.json(&format!("replay {case}"), 1)["faults"], json!([PAUSE]));
+}
+
+#[test]
 fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
-    let project = project("needed-budget", ONE_PAUSE);
+    // With one class of fault, the announcement does not wait for a removal.
+    let project = project("needed-budget", &ONE_PAUSE.replace("kill =", "pause ="));
     let hunt = "hunt s.toml --strategy=file --from=0 --runs=1";
     let result = project.json(hunt, 1);
     let faults = &result["found"][0]["faults"];

@@ -84,6 +84,11 @@ pub struct Needs {
 pub type IsCommon<'a> = &'a dyn Fn(Classes, Classes) -> bool;
 
 impl Needs {
+    /// Returns whether its run has several classes of fault, any of which may be irrelevant.
+    pub fn is_ambiguous(self) -> bool {
+        self.certainty == Certainty::Unknown && self.classes != self.classes.rarest()
+    }
+
     /// Returns whether this case may replace another case of the same defect.
     pub fn may_replace(self, other: Needs) -> bool {
         self.classes == other.classes

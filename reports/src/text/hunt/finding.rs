@@ -47,7 +47,9 @@ impl Synopsis {
             [] => vec!["none".to_owned()],
             remaining => fault_lines(remaining.iter().map(|fault| faults::with_time(fault)).collect(), 0),
         });
-        let trial = details.trial.iter().map(|trial| ("found by".to_owned(), trial.clone()));
+        // The trial may name faults that the case no longer has.
+        let is_whole = details.faults.as_ref().is_none_or(|needed| needed.removed == 0);
+        let trial = details.trial.iter().filter(|_| is_whole).map(|trial| ("found by".to_owned(), trial.clone()));
         Synopsis { headline, faults, facts: trial.chain(lines.map(fact)).collect() }
     }
 

@@ -104,6 +104,7 @@ pub(super) fn run(
             }
         }
         Event::Phase(text) => tell(&format!("{text}\n")),
+        Event::Reducing => heartbeat::set_status("a run has failed; removing its unneeded faults"),
         Event::Found(find) => {
             announcer.on_finding(find);
             if has_programs {

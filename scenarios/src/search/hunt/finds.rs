@@ -127,7 +127,7 @@ impl Hunt<'_> {
             && find.kept.faults.as_ref().is_some_and(|faults| !faults.is_minimal);
         self.removals.begin(runner, find, scenario, attempt);
         if found.is_err() {
-            self.announce(index);
+            self.report(index);
         }
         if start == Start::Boot {
             self.remove_superseded(index);
@@ -135,8 +135,9 @@ impl Hunt<'_> {
         true
     }
 
-    /// Merges the findings with the symptom of this one that its case now explains too.
-    pub(super) fn remove_superseded(&mut self, mut index: usize) {
+    /// Merges the findings with the symptom of this one that its case now explains too. Returns its
+    /// new index.
+    pub(super) fn remove_superseded(&mut self, mut index: usize) -> usize {
         let (finds, own) = (&self.state.finds, &self.state.finds[index]);
         let has_symptom = |find: &Find| find.key() == own.key();
         let is_common = |case, other| self.state.is_common(&has_symptom, case, other);
@@ -154,17 +155,29 @@ impl Hunt<'_> {
                 remove_case(&self.store.folder, &other.kept.evidence);
             }
         }
+        index
     }
 
     /// Saves the state with a new finding, and reports it if it is unexpected or needs a review.
-    fn announce(&mut self, index: usize) {
+    /// A list of unrelated faults would not say what has caused it, so a removal then comes first.
+    fn report(&mut self, index: usize) {
         self.save_state_early();
         let find = &self.state.finds[index];
         let is_waived = self.options.waivers.file_for(find, &self.state).is_some();
-        if !(find.expected || is_waived) || find.signature == TO_REVIEW {
-            self.announced.push(find.kept.evidence.clone());
-            (self.watch)(Event::Found(find));
+        if (find.expected || is_waived) && find.signature != TO_REVIEW {
+            return;
         }
+        if find.is_removal_due && find.kept.needs.is_ambiguous() {
+            self.removals.unannounced.push(find.kept.evidence.clone());
+        } else {
+            self.announce(index);
+        }
+    }
+
+    pub(super) fn announce(&mut self, index: usize) {
+        let find = &self.state.finds[index];
+        self.announced.push(find.kept.evidence.clone());
+        (self.watch)(Event::Found(find));
     }
 
     /// Gives a finding a simpler case. An announced one stays for now, because it may be in use.

@@ -110,8 +110,10 @@ pub(crate) struct Options {
 pub(crate) enum Event<'a> {
     /// A step begins that may take minutes.
     Phase(&'a str),
-    /// A run has been counted.
+    /// A run has been counted, or the hunt returns to its runs.
     Progress(&'a State),
+    /// A new failure is announced once its unneeded faults are removed, which begins now.
+    Reducing,
     /// An unexpected failure is new. Its case and the state are saved.
     Found(&'a Find),
 }
@@ -244,6 +246,7 @@ impl<'a> Hunt<'a> {
             let known = self.state.finds.clone();
             let due = first_runs(&self.state.rest, runner.budget.runs - self.state.runs());
             self.run_all(runner, &due, &|state| drop(state.rest.pop_front()));
+            self.announce_reduced(runner);
             let is_pause = self.state.rest.is_empty() || runner.is_spent(self.state.runs());
             if is_pause && !self.must_stop() && !self.has_failed_fast() {
                 self.remove_faults(runner);
@@ -327,7 +330,8 @@ impl<'a> Hunt<'a> {
             abandoned.store(is_over, Ordering::Relaxed);
             // The remaining runs were prepared without a failure that has just become known.
             let is_outdated = is_replanned || known != self.known_failures(one.lane, one.place);
-            if is_over || is_outdated { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            let must_announce = !self.removals.unannounced.is_empty();
+            if is_over || is_outdated || must_announce { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         taken
     }

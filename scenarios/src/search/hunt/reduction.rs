@@ -1,6 +1,7 @@
 //! Removes the unneeded faults from the cases of programs, with a quarter of the work so far.
 //!
-//! The removals advance between two rounds. Their progress is not stored, so a resumed hunt starts
+//! The removals advance between two rounds. One whose finding would be unclear without it begins at
+//! once, and later ones repay that advance. Their progress is not stored, so a resumed hunt starts
 //! each again from its saved case.
 
 use std::time::{Duration, Instant};
@@ -12,7 +13,7 @@ use shaketable_verdicts::classes::Certainty;
 use shaketable_verdicts::necessity::Rigor;
 
 use super::state::{Evidence, Find, Kept};
-use super::{Hunt, ledger};
+use super::{Event, Hunt, ledger};
 use crate::cases::case_format::{render, render_minimal};
 use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::run_once::Subject;
@@ -32,6 +33,9 @@ const SEARCH_SHARE: u64 = 3;
 /// Leaves budget for other failures if one needs many faults.
 const MAX_RUNS_PER_CASE: u64 = 40;
 
+/// The most runs by which a removal delays the announcement of its finding.
+const MAX_EARLY_RUNS: u64 = 16;
+
 const RIGOR: Rigor = Rigor { failures: 4, seeds: 12 };
 
 /// An idle period costs nothing, but the run without its pause would simulate all of that time.
@@ -45,6 +49,8 @@ pub(super) fn is_affordable(run: &Run<AnyService>) -> bool {
 pub(super) struct Removals {
     /// Each with the present case of its finding.
     active: Vec<(Evidence, Removal)>,
+    /// The cases of the new findings that are announced only with fewer faults.
+    pub(super) unannounced: Vec<Evidence>,
     pub(super) elapsed: Duration,
 }
 
@@ -75,6 +81,40 @@ impl Hunt<'_> {
         self.state.finds.iter().position(|find| find.is_removal_due && find.kept.evidence == *case)
     }
 
+    /// Runs the next experiments of a removal, up to a limit, and counts their cost.
+    fn advance(&mut self, runner: Runner<'_>, removal: &mut Removal, limit: u64) {
+        let (runs, cost) = (removal.runs(), removal.cost());
+        removal.advance(Runner::new(Budget { runs: limit, ..runner.budget }));
+        self.state.removal_runs += removal.runs() - runs;
+        self.state.removal_cost += removal.cost() - cost;
+    }
+
+    /// Announces the waiting findings, each without the faults that its own seed does not need.
+    pub(super) fn announce_reduced(&mut self, runner: Runner<'_>) {
+        let began = Instant::now();
+        for case in std::mem::take(&mut self.removals.unannounced) {
+            // It may have been withdrawn or replaced. The final report has any that remains.
+            let position = self.removals.active.iter().position(|(own, _)| *own == case);
+            let Some((position, index)) = position.zip(self.finding_of(&case)) else { continue };
+            let (_, mut removal) = self.removals.active.remove(position);
+            (self.watch)(Event::Reducing);
+            while !removal.is_comparing() && removal.runs() < MAX_EARLY_RUNS && !runner.is_over() {
+                let limit = MAX_EARLY_RUNS - removal.runs();
+                self.advance(runner, &mut removal, limit);
+            }
+            if self.save_reduction(runner, index, &removal).is_ok() {
+                self.state.finds[index].is_removal_due = !removal.has_ended();
+            }
+            if !removal.has_ended() {
+                self.removals.active.insert(position, (self.state.finds[index].kept.evidence.clone(), removal));
+            }
+            let index = self.remove_superseded(index);
+            self.announce(index);
+            (self.watch)(Event::Progress(&self.state));
+        }
+        self.removals.elapsed += began.elapsed();
+    }
+
     /// Spends the share of the removals. Those that can still shorten their cases come first.
     pub(super) fn remove_faults(&mut self, runner: Runner<'_>) {
         let began = Instant::now();
@@ -86,11 +126,9 @@ impl Hunt<'_> {
             let Some(index) = self.finding_of(&case) else { continue };
 
             let share = (self.state.search_cost / SEARCH_SHARE).saturating_sub(self.state.removal_cost);
-            let (runs, cost, was_comparing) = (removal.runs(), removal.cost(), removal.is_comparing());
-            let affordable = (share / removal.cost_of_run()).min(MAX_RUNS_PER_CASE - runs);
-            removal.advance(Runner::new(Budget { runs: affordable, ..runner.budget }));
-            self.state.removal_runs += removal.runs() - runs;
-            self.state.removal_cost += removal.cost() - cost;
+            let affordable = (share / removal.cost_of_run()).min(MAX_RUNS_PER_CASE - removal.runs());
+            let was_comparing = removal.is_comparing();
+            self.advance(runner, &mut removal, affordable);
 
             let has_ended = removal.has_ended() || removal.runs() == MAX_RUNS_PER_CASE;
             let needs_saving = has_ended || (removal.is_comparing() && !was_comparing);
