@@ -261,7 +261,7 @@ impl Driver {
             Step::AwaitHold(_) => self.gate.wanted = None,
             Step::ReleaseAfter(index) => {
                 self.has_overtaken = !self.is_open(index);
-                // Without a statement in progress, it may only be slow, or wait for another service.
+                // Without a statement in progress, it may be slow, or wait for another service.
                 let is_adaptive = config.program.model.has(Feature::AdaptiveHolds);
                 let usual = if is_adaptive { self.script.requests[index].duration } else { Span::ZERO };
                 let patience = usual.max(BLOCKED).times(MAX_PERIODS);
