@@ -62,6 +62,8 @@ pub(crate) struct Removal {
     done: usize,
     runs: u64,
     cost: u64,
+    /// The faults that an earlier search has removed from the run.
+    removed_before: u64,
 }
 
 impl Removal {
@@ -76,7 +78,19 @@ impl Removal {
         current.scenario.plan.states = false;
         let provenance = if runner.is_spent(0) { None } else { aims(runner, scenario, run) }.unwrap_or_default();
         let search = Search { original: current.scenario.plan.faults.clone(), current, failure, provenance };
-        Removal { necessity: Necessity::new(search.faults(), rigor), search, done: 0, runs: 0, cost: 0 }
+        Removal {
+            necessity: Necessity::new(search.faults(), rigor),
+            search,
+            done: 0,
+            runs: 0,
+            cost: 0,
+            removed_before: 0,
+        }
+    }
+
+    /// Counts the faults that an earlier search has removed too.
+    pub(crate) fn after(self, earlier: &NeededFaults) -> Removal {
+        Removal { removed_before: earlier.removed, ..self }
     }
 
     pub(crate) fn runs(&self) -> u64 {
@@ -126,7 +140,8 @@ impl Removal {
         let Failing { scenario, run } = &self.search.current;
         let removed = self.search.original.len().saturating_sub(run.applied.len()) as u64;
         let comparison = (seeds > 0).then_some(FaultComparison { seeds, failures });
-        let faults = NeededFaults { removed, is_minimal, comparison, ..untested(scenario, run) };
+        let faults =
+            NeededFaults { removed: self.removed_before + removed, is_minimal, comparison, ..untested(scenario, run) };
         let failing = Failing { scenario: scenario.clone(), run: run.clone() };
         Reduced { failing, faults, is_smaller: removed > 0 || has_narrowed, is_cut_short }
     }

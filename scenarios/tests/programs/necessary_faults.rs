@@ -80,6 +80,19 @@ fn a_finding_among_unrelated_faults_is_announced_once_and_without_them() {
     assert!(!screen.contains("kill") && !screen.contains("UPDATE"), "{screen}");
     let case = screen.split("shaketable replay ").nth(1).and_then(|rest| rest.lines().next()).expect("a case");
     assert_eq!(project.json(&format!("replay {case}"), 1)["faults"], json!([PAUSE]));
+    let resumed = project.json("hunt s.toml --strategy=file --from=0 --runs=40", 1);
+    assert_eq!(resumed["found"][0]["faults"]["removed"], 8, "{resumed}");
+}
+
+#[test]
+fn a_case_that_loses_a_target_after_its_announcement_is_updated() {
+    let both = ONE_PAUSE
+        .split("[[fault]]\nkill")
+        .next()
+        .expect("a scenario")
+        .replace("node = \"app\"", "node = \"all\", max-down = \"any\"");
+    let screen = one_screen(&project("needed-update", &both).0, "hunt s.toml --strategy=file --from=0 --runs=48", 1);
+    assert_has(&screen, &["fault pause app, other at 1s", "UPDATE", "fault pause app at 1s"]);
 }
 
 #[test]

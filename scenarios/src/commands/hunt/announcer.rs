@@ -95,13 +95,13 @@ impl<'a> Announcer<'a> {
                 text += &self.synopsis(find).text(finding, style);
                 continue;
             };
-            let count = |find: &Find| find.kept.faults.as_ref().map(|faults| faults.remaining.len());
-            let change = match (is_same_case(&old, find), count(&old) == count(find)) {
+            let faults = |find: &Find| find.kept.faults.as_ref().map(|faults| faults.remaining.clone());
+            let change = match (is_same_case(&old, find), faults(&old) == faults(find)) {
                 (true, true) => {
                     pages.extend(finding.page.as_deref());
                     continue;
                 }
-                (true, false) => "now has fewer faults",
+                (true, false) => "now has fewer faults or targets",
                 (false, _) => "was replaced by a simpler case",
             };
             text += &self.synopsis(find).update_text(&format!("{} {change}", case_name(&old)), finding, style);

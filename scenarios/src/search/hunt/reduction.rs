@@ -57,8 +57,10 @@ pub(super) struct Removals {
 impl Removals {
     pub(super) fn begin(&mut self, runner: Runner<'_>, find: &Find, scenario: &Scenario, attempt: &Attempt) {
         self.active.retain(|(case, _)| *case != find.kept.evidence);
-        if let Some(failure) = attempt.failure().filter(|_| find.is_removal_due) {
-            let removal = Removal::new(runner, scenario, (&attempt.run, failure), RIGOR);
+        if let Some((failure, faults)) =
+            attempt.failure().filter(|_| find.is_removal_due).zip(find.kept.faults.as_ref())
+        {
+            let removal = Removal::new(runner, scenario, (&attempt.run, failure), RIGOR).after(faults);
             self.active.push((find.kept.evidence.clone(), removal));
         }
     }
