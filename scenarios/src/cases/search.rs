@@ -1,6 +1,7 @@
 //! Executes the [`Search`] of a case whose run has changed, and describes its result.
 
 use shaketable_reports::{Share, counted};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_verdicts::fix::{Case, Conclusion, Doubt, Observation, Search, Tally, Variation};
 use shaketable_verdicts::suite::Test;
 
@@ -17,6 +18,10 @@ use crate::scenario::origin::reconnection;
 
 /// The most tests that are suggested in the place of a missing one.
 const SHOWN_TESTS: usize = 3;
+
+/// A held statement keeps any lock of the application, so no trial can show how far that extends.
+const QUEUED: &str = "the requests wait for each other in the application; check that its lock covers both the read \
+    and the write, and that the service has only one process";
 
 /// The result of a search.
 pub(super) struct Searched {
@@ -57,9 +62,11 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     let facts =
         Case { is_served: is_final(Some(replay)) || variations.is_served_without_faults(), ..variations.facts() };
     let mut search = Search::new(&facts, &recorded.failure_rates, replay);
-    let mut unclear_cause = None;
+    let (mut unclear_cause, mut has_queued) = (None, false);
     let is_valid = variations.sample(&mut search, runner, &mut |scenario, next, observation| {
         acted = acted.max(effective_faults(&next.run));
+        has_queued |= matches!(observation, Observation::Passed(_))
+            && Remark::all(RemarkClass::Gap, &next.run.coverage).iter().any(|gap| gap.kind == Remark::QUEUED_REQUESTS);
         if observation == Observation::Unclear && unclear_cause.is_none() {
             unclear_cause = next.cause.clone().or_else(|| next.failure().map(|failure| failure.signature));
         }
@@ -72,6 +79,7 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     }
     let of = variations.recorded_faults();
     let mut notes: Vec<String> = search.tallies().map(describe).collect();
+    notes.extend((has_queued && search.conclusion() != Conclusion::Reproduced).then(|| QUEUED.to_owned()));
     notes.extend(unclear_cause.map(|cause| format!("a variation fails with another cause: {cause}")));
     if let Some(Tally { variation: Variation::Patterns, runs, .. }) = search.tallies().last()
         && search.conclusion() == Conclusion::Reproduced

@@ -187,6 +187,15 @@ def with_mutex(db: Database) -> int:
     return 200
 
 
+def with_timeout(db: Database) -> int:
+    if not MUTEX.acquire(timeout=1):
+        return 500
+    pay(db, "")
+    db("COMMIT")
+    MUTEX.release()
+    return 200
+
+
 def with_shared_connection(_: Database) -> int:
     """The requests take turns on one connection, for one statement at a time."""
     with MUTEX:
@@ -255,6 +264,7 @@ ROUTES: dict[str, Callable[[Database], int]] = {
     "counted": counted,
     "slow": slow,
     "mutex": with_mutex,
+    "impatient": with_timeout,
     "retried": retried,
     "tokens": with_tokens,
     "enqueue": enqueue,

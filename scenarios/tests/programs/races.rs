@@ -90,7 +90,7 @@ fn a_lost_update_is_found_explained_and_fixed() {
     file(&project.0, "races.py", &include_str!("races.py").replace("pay(db, lock())", "404"));
     assert!(!project.command(&["regress", "run"]).stdout.contains(" fixed"));
     file(&project.0, "races.py", &include_str!("races.py").replace("pay(db, lock())", "with_mutex(db)"));
-    assert_eq!(project.json("regress run", 1)["cases"][0]["result"], "fixed");
+    assert_has(&project.expect(&["regress", "run"], 1), &[" fixed", "check that its lock covers both"]);
     file(&project.0, "races.py", include_str!("races.py"));
     file(&project.0, "fixed", "");
     assert_has(&project.expect(&["regress", "run"], 1), &[" fixed"]);
@@ -138,17 +138,27 @@ fn a_hold_outlasts_a_slow_request_and_a_refusal_may_be_counted() {
 
 #[test]
 #[ignore = "nightly"]
-fn a_slow_request_is_not_mistaken_for_a_mutex() {
+fn a_slow_request_is_not_mistaken_for_a_blocked_one() {
     let application = Application::new("slow");
     let project = application
         .call(&["pay", "slow"], "race = { first = 'POST /pay', second = 'POST /slow', hold = 'UPDATE wallets' }");
-    let run = |seconds: &str, code| {
-        file(&project.0, "races.py", &include_str!("races.py").replace("sleep(0.6)", &format!("sleep({seconds})")));
+    let run = |delay: &str, code| {
+        file(&project.0, "races.py", &include_str!("races.py").replace("time.sleep(0.6)", delay));
         project.json("run s.toml --seed=0", code).to_string()
     };
-    assert_has(&run("2.5", 1), &["race/state"]);
-    // No hold is this long, so the trial shows nothing.
-    assert!(!run("12", 4).contains("queued-requests"));
+    for delay in ["time.sleep(2.5)", "db('SELECT 1 FROM pg_sleep(1)')"] {
+        assert_has(&run(delay, 1), &["race/state"]);
+    }
+    assert_has(&run("time.sleep(12)", 4), &["too slow for a hold"]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_mutex_whose_timeout_is_shorter_than_the_hold_is_no_race() {
+    let application = Application::new("timeout");
+    let race = "race = { first = 'POST /impatient', second = 'POST /impatient', hold = 'UPDATE wallets' }";
+    let report = application.call(&["impatient"], race).json("run s.toml --seed=0", 4);
+    assert_has(&report.to_string(), &["one after the other"]);
 }
 
 #[test]

@@ -114,6 +114,8 @@ pub enum Overlap {
     Together,
     /// One has reached the database only after the other, as with one worker or a mutex.
     Queued,
+    /// The same, but it has failed while it waited. That shows the length of the hold, not a race.
+    TimedOut,
     /// The statement to hold was not sent, or could not be held until the other request was due.
     Missed,
 }
@@ -368,15 +370,15 @@ impl<'a> Specification<'a> {
         }
         let errs = |state: &State, index: usize| self.unordered(state.statuses.map(Status::is_error))[index];
         if (0..2).any(|index| errs(trial, index) && !serial.clone().any(|state| errs(state, index))) {
-            return Verdict::NewError;
+            return if self.race.overlap == Overlap::TimedOut { Verdict::Queued } else { Verdict::NewError };
         }
         let check_passed = equal.iter().any(|state| state.is_complete() && successes(state) == successes(trial));
         let (fault_acted, check_followed) = (self.race.overlap == Overlap::Together, self.has_visible_change());
         match (Evidence { fault_acted, check_followed, check_passed }).pass() {
             Some(pass) => Verdict::Serializable(pass),
             None if check_passed && !check_followed => Verdict::Unchanged,
-            None if check_passed && self.race.overlap == Overlap::Queued => Verdict::Queued,
-            None if check_passed => Verdict::Missed,
+            None if check_passed && self.race.overlap == Overlap::Missed => Verdict::Missed,
+            None if check_passed => Verdict::Queued,
             None if successes(trial) == [true; 2] => Verdict::Accepted,
             None if equal.iter().any(|state| successes(state) == successes(trial)) => Verdict::Refused,
             None => Verdict::RefusedWithWrites(self.writes_of_refusal(trial).unwrap_or_else(|| own.tables())),

@@ -290,6 +290,10 @@ fn a_trial_that_could_not_have_failed_is_no_pass() {
     let queued = |balance| judge(&Race { overlap: Overlap::Queued, ..paid([200, 200], balance) }, wallet);
     assert_eq!(queued(4).0, Verdict::Queued);
     assert!(is_wrong(queued(7)));
+    let failed = |overlap, balance| judge(&Race { overlap, ..paid([200, 500], balance) }, wallet);
+    assert_eq!(failed(Overlap::TimedOut, 7).0, Verdict::Queued);
+    assert_eq!(failed(Overlap::Queued, 7).0, Verdict::NewError);
+    assert!(is_wrong(failed(Overlap::TimedOut, 6)));
     assert_eq!(judge(&twice([200, 200], ""), always([200, 200], "")).0, Verdict::Unchanged);
     assert_eq!(judge(&Race { ignored: vec!["w".to_owned()], ..paid([200, 200], 7) }, wallet).0, Verdict::Unchanged);
     assert_eq!(judge(&twice([200, 500], ""), always([200, 200], "")).0, Verdict::NewError);

@@ -151,6 +151,10 @@ pub(super) fn judge(
             outcome.run.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
             outcome.diagnosis.cause = Some(printable(&trial.pair.to_string()));
         }
+        Verdict::Missed if own.has_held => {
+            let reason = printable(&format!("{}, because a request is too slow for a hold", trial.pair));
+            run.remark(RemarkClass::Gap, Remark::QUEUED_REQUESTS, &reason, "send requests that take less than 3 s");
+        }
         _ => run.note_doubt(trial, &verdict, &statuses),
     }
     let tables = Vec::from_iter(own.statements.iter().flat_map(|one| one.statement.tables()).map(String::as_str));
@@ -177,7 +181,9 @@ impl Examination<'_> {
                 let remedy = "send requests that change data which is readable and not ignored";
                 return self.remark(RemarkClass::Gap, UNTESTED, &reason, remedy);
             }
-            Verdict::Refused => "the tables are valid, so check only that clients expect this",
+            Verdict::Refused => {
+                "the tables are as if only the successful requests were sent, so check only that clients expect this"
+            }
             Verdict::RefusedWithWrites(tables) => &printable(&format!(
                 "the refused request has written to {}; if that is intended, add the columns or tables to `{IGNORE_RACES}`",
                 Vec::from_iter(tables.iter().map(String::as_str)).join(", ")

@@ -21,7 +21,7 @@ use crate::programs::machine::config::Config;
 use crate::programs::machine::host::{Host, Hosts};
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::requests::http::{Extent, Response};
-use crate::programs::spec::execution_model::Feature;
+use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 /// Background work has ended after this time without a write. Queues are often polled every 2 s.
 const QUIET: Span = Span::millis(2_200);
@@ -94,6 +94,8 @@ pub(in crate::programs) struct Driver {
     has_overtaken: bool,
     /// Whether the hold has ended before the other request was due at the database.
     is_cut_short: bool,
+    /// Whether the other request has waited during the hold, and then failed.
+    has_timed_out: bool,
     query: Option<Query>,
     accounts: Accounts,
     /// Whether the last command could not connect or log in.
@@ -122,6 +124,7 @@ impl Driver {
             statuses: Default::default(),
             has_overtaken: false,
             is_cut_short: false,
+            has_timed_out: false,
             query: None,
             accounts: Accounts::default(),
             is_login_refused: false,
@@ -260,15 +263,7 @@ impl Driver {
             }
             Step::AwaitHold(_) => self.gate.wanted = None,
             Step::ReleaseAfter(index) => {
-                self.has_overtaken = !self.is_open(index);
-                // Without a statement in progress, it may be slow, or wait for another service.
-                let is_adaptive = config.program.model.has(Feature::AdaptiveHolds);
-                let usual = if is_adaptive { self.script.requests[index].duration } else { Span::ZERO };
-                let patience = usual.max(BLOCKED).times(MAX_PERIODS);
-                self.is_cut_short = patience > MAX_HOLD;
-                let is_blocked = self.is_quiet(self.gate.messages, BLOCKED, now)
-                    && (self.gate.has_unanswered() || elapsed >= patience.min(MAX_HOLD));
-                if !self.has_overtaken && !is_blocked {
+                if !self.ends_hold(index, config.program.model, now, elapsed) {
                     return Ok(false);
                 }
                 if let Some(sender) = self.gate.release() {
@@ -279,6 +274,20 @@ impl Driver {
             Step::AwaitResponses => self.gate.is_logging = false,
         }
         Ok(true)
+    }
+
+    /// Returns whether the request at this index has ended, or waits for the held one. Neither a
+    /// slow query nor a slow call to another service may count as such a wait.
+    fn ends_hold(&mut self, index: usize, model: ExecutionModel, now: Instant, elapsed: Span) -> bool {
+        let is_adaptive = model.has(Feature::AdaptiveHolds);
+        let usual = if is_adaptive { self.script.requests[index].duration } else { Span::ZERO };
+        let least = if self.gate.has_unanswered() { BLOCKED } else { BLOCKED.times(MAX_PERIODS) };
+        let patience = usual.times(MAX_PERIODS).max(least);
+        self.has_overtaken = !self.is_open(index);
+        self.is_cut_short = !self.has_overtaken && patience > MAX_HOLD;
+        self.has_timed_out =
+            is_adaptive && self.has_overtaken && self.statuses[index].is_error() && elapsed >= usual + BLOCKED;
+        (self.is_quiet(self.gate.messages, BLOCKED, now) && elapsed >= patience.min(MAX_HOLD)) || self.has_overtaken
     }
 
     fn send(&mut self, index: usize, config: &Config, io: &mut Io<'_>) {
@@ -325,8 +334,10 @@ impl Driver {
         let has_hold = self.script.steps.iter().any(|step| matches!(step, Step::Hold(_)));
         let overlap = match self.gate.phase {
             Phase::Before if has_hold => Overlap::Missed,
-            _ if self.has_overtaken || self.gate.has_overlap(self.script.database.server) => Overlap::Together,
             _ if self.is_cut_short => Overlap::Missed,
+            _ if self.gate.has_overlap(self.script.database.server) => Overlap::Together,
+            _ if self.has_timed_out => Overlap::TimedOut,
+            _ if self.has_overtaken => Overlap::Together,
             _ => Overlap::Queued,
         };
         Trial {
