@@ -136,7 +136,7 @@ fn the_default_heal_waits_for_service() {
     assert_ends(&run("outage", 20, ""), PASS, &[]);
     assert_ends(&run("dead", 1000, ""), VIOLATION, &["liveness/service", "waited 60s after the heal"]);
     let heal = "[heal]\nat = \"1s\"\nwithin = \"2s\"\n";
-    assert_ends(&run("strict", 20, heal), VIOLATION, &["liveness/service", "the bound of 2s"]);
+    assert_ends(&run("strict", 20, heal), VIOLATION, &["liveness/service", "recovery bound of 2s"]);
     assert_ends(&run("extended", 20, &format!("{heal}extend-to = \"30s\"")), PASS, &[]);
     assert_ends(&run("shortened", 20, &format!("{heal}extend-to = \"1s\"")), USAGE, &["shorter than `within`"]);
 }

@@ -122,7 +122,10 @@ fn failed_writes_at_the_end_extend_the_run() {
 #[test]
 fn an_extension_does_not_hide_a_write_outage() {
     let heal = "[heal]\nat = '500ms'\nwithin = '1s'\nextend-to = '6s'";
-    assert_has(&run_with_rejected_writes("extended", 12..999, heal, 1), &["no write has succeeded", "the bound of 6s"]);
+    assert_has(
+        &run_with_rejected_writes("extended", 12..999, heal, 1),
+        &["no write has succeeded", "recovery bound of 6s"],
+    );
 }
 
 #[test]
