@@ -81,7 +81,9 @@ fn a_simplified_case_corrects_its_announcement() {
     let project = Project(folder("programs-short-update"));
     file(&project.0, "api.sh", "test -e /data/old && exit 1; : >/data/old; exec sleep 99");
     let pause = "[[fault]]\npause = { node = 'api', at = '100ms', for = '100ms' }\n";
-    let report = hunt(&project, &format!("{SERVICE}{pause}{KILL}"), "--strategy=file --runs=20", 1);
+    // The announcement does not wait for runs that last so much longer than the failure.
+    let scenario = format!("{}{pause}{KILL}", SERVICE.replace("10s", "70s"));
+    let report = hunt(&project, &scenario, "--strategy=file --runs=20", 1);
     let (first, update) = report.split_once("UPDATE").unwrap_or_else(|| panic!("{report}"));
     assert!(first.contains("pause api") && update.contains("kill api") && !update.contains("pause"), "{report}");
 }

@@ -10,7 +10,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::prepared::{Finished, PreparedRun};
-use super::reduction::is_affordable;
+use super::reduction::{is_affordable, is_quick};
 use super::sources::Counted;
 use super::state::{Evidence, Find, First, Kept, State};
 use super::{Event, Hunt, ledger};
@@ -127,7 +127,7 @@ impl Hunt<'_> {
             && find.kept.faults.as_ref().is_some_and(|faults| !faults.is_minimal);
         self.removals.begin(runner, find, scenario, attempt);
         if found.is_err() {
-            self.report(index);
+            self.report(index, is_quick(scenario, run));
         }
         if start == Start::Boot {
             self.remove_superseded(index);
@@ -160,14 +160,14 @@ impl Hunt<'_> {
 
     /// Saves the state with a new finding, and reports it if it is unexpected or needs a review.
     /// A list of unrelated faults would not say what has caused it, so a removal then comes first.
-    fn report(&mut self, index: usize) {
+    fn report(&mut self, index: usize, may_wait: bool) {
         self.save_state_early();
         let find = &self.state.finds[index];
         let is_waived = self.options.waivers.file_for(find, &self.state).is_some();
         if (find.expected || is_waived) && find.signature != TO_REVIEW {
             return;
         }
-        if find.is_removal_due && find.kept.needs.is_ambiguous() {
+        if may_wait && find.is_removal_due && find.kept.needs.is_ambiguous() {
             self.removals.unannounced.push(find.kept.evidence.clone());
         } else {
             self.announce(index);

@@ -44,6 +44,13 @@ pub(super) fn is_affordable(run: &Run<AnyService>) -> bool {
     !run.applied.iter().any(|fault| fault.kind == "pause" && fault.lasting > Some(LONGEST_PAUSE))
 }
 
+/// Returns whether the announcement of a failure can wait for a removal. An experiment that passes
+/// runs to the end of its scenario, which may be much later than the failure.
+pub(super) fn is_quick(scenario: &Scenario, run: &Run<AnyService>) -> bool {
+    const LONGEST_REST: Span = Span::secs(60);
+    scenario.plan.duration <= Span::nanos(run.end.as_nanos()) + LONGEST_REST
+}
+
 /// The removals of this start of the hunt.
 #[derive(Default)]
 pub(super) struct Removals {
