@@ -90,7 +90,8 @@ fn a_lost_update_is_found_explained_and_fixed() {
     file(&project.0, "races.py", &include_str!("races.py").replace("pay(db, lock())", "404"));
     assert!(!project.command(&["regress", "run"]).stdout.contains(" fixed"));
     file(&project.0, "races.py", &include_str!("races.py").replace("pay(db, lock())", "with_mutex(db)"));
-    assert_has(&project.expect(&["regress", "run"], 1), &[" fixed", "check that its lock covers both"]);
+    assert_eq!(project.json("regress run", 1)["cases"][0]["result"], "fixed");
+    assert_has(&project.expect(&["regress", "run"], 1), &["check that its lock covers both"]);
     file(&project.0, "races.py", include_str!("races.py"));
     file(&project.0, "fixed", "");
     assert_has(&project.expect(&["regress", "run"], 1), &[" fixed"]);
