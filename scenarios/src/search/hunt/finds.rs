@@ -159,7 +159,7 @@ impl Hunt<'_> {
     }
 
     /// Saves the state with a new finding, and reports it if it is unexpected or needs a review.
-    /// A list of unrelated faults would not say what has caused it, so a removal then comes first.
+    /// Unrelated faults would obscure its cause, so their removal precedes the announcement.
     fn report(&mut self, index: usize, may_wait: bool) {
         self.save_state_early();
         let find = &self.state.finds[index];
