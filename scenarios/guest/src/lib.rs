@@ -202,6 +202,10 @@ pub trait Machine {
     /// Starts, replaces or ends the preemption of threads between system calls.
     fn set_preemption(&mut self, how: Option<&Preemption>);
 
+    /// Stalls a thread for `stall` after each of the next `count` system calls that wake another
+    /// thread. A contended lock then passes to its waiter, even if the lock is unfair.
+    fn force_handoffs(&mut self, count: u32, stall: Span);
+
     /// Returns what the disk has done since the last call.
     fn take_disk_counts(&mut self) -> DiskCounts;
 

@@ -19,7 +19,7 @@ use crate::scenario::origin::reconnection;
 /// The most tests that are suggested in the place of a missing one.
 const SHOWN_TESTS: usize = 3;
 
-/// A held statement keeps any lock of the application, so no trial can show how far that extends.
+/// Not every runtime hands over a released lock, and no trial shows what a second process would do.
 const QUEUED: &str = "the requests wait for each other in the application; check that its lock covers both the read \
     and the write, and that the service has only one process";
 

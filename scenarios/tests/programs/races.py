@@ -7,6 +7,7 @@ variants: `fixed` corrects the routes that race, `single` leaves one worker, and
 import http.server
 import json
 import os
+import queue
 import random
 import socket
 import struct
@@ -43,6 +44,7 @@ SCHEMA = """
     CREATE POLICY everyone ON wallets USING (true);
     GRANT ALL ON wallets TO clerk"""
 MUTEX = threading.Lock()
+POOL: "queue.Queue[Database]" = queue.Queue()
 
 
 class DatabaseError(Exception):
@@ -206,6 +208,31 @@ def with_shared_connection(_: Database) -> int:
     return 200
 
 
+def with_short_locks(db: Database) -> int:
+    """The mutex is unfair, so a request that releases it usually takes it again at once."""
+    with MUTEX:
+        [balance] = db("SELECT balance FROM wallets WHERE id = 1")
+    with MUTEX:
+        db(f"UPDATE wallets SET balance = {balance - 3} WHERE id = 1; COMMIT")
+    return 200
+
+
+def with_pool(_: Database) -> int:
+    """Each statement borrows the only connection of a pool. The first three precede the race."""
+
+    def query(sql: str) -> list[int]:
+        db = POOL.get()
+        rows = db(sql)
+        POOL.put(db)
+        return rows
+
+    for table in ("users", "posts", "admins"):
+        query(f"SELECT 1 FROM {table}")
+    [balance] = query("SELECT balance FROM wallets WHERE id = 1")
+    query(f"UPDATE wallets SET balance = {balance - 3} WHERE id = 1")
+    return 200
+
+
 def retried(db: Database) -> int:
     while True:
         try:
@@ -258,6 +285,7 @@ ROUTES: dict[str, Callable[[Database], int]] = {
     "enrol": enrol,
     "forbidden": lambda _: 403,
     "shared": with_shared_connection,
+    "pooled": with_pool,
     "lend": lambda db: transfer(db, 1, 2),
     "repay": lambda db: transfer(db, 2, 1),
     "optimistic": optimistic,
@@ -288,6 +316,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 SHARED = Database()
+POOL.put(SHARED)
 if not SHARED("SELECT 1 FROM pg_tables WHERE tablename = 'wallets'"):
     SHARED(SCHEMA)
 if os.path.exists("worker"):

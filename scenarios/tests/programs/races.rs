@@ -99,6 +99,32 @@ fn a_lost_update_is_found_explained_and_fixed() {
 
 #[test]
 #[ignore = "nightly"]
+fn a_lock_around_single_statements_is_no_fix() {
+    let application = Application::new("short-locks");
+    let (hunted, project) = (application.hunt(&["pay"], 0, 1), &application.0);
+    project.expect(&["regress", "add", case_of(&hunted["found"][0]), "--name=pay"], 0);
+    for attempt in ["with_pool(db)", "with_short_locks(db)"] {
+        file(&project.0, "races.py", &include_str!("races.py").replace("pay(db, lock())", attempt));
+        assert_eq!(project.json("regress run", 0)["cases"][0]["result"], "still-fails", "{attempt}");
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_race_behind_a_pool_of_one_connection_is_found() {
+    let application = Application::new("pool");
+    let hunted = application.hunt(&["pooled"], 0, 1);
+    let story = [
+        "wallets.balance is 7; one after the other, it is 4",
+        "the second waited in the application during the first one's `SELECT`",
+        "statements of each connection",
+        "exactly as recorded: race/state",
+    ];
+    assert_has(&application.0.expect(&["replay", case_of(&hunted["found"][0])], 1), &story);
+}
+
+#[test]
+#[ignore = "nightly"]
 fn a_held_statement_is_named_and_the_ignore_list_applies() {
     let application = Application::new("keys");
     let race = "race = { first = 'POST /pay', second = 'POST /pay', hold = 'UPDATE wallets' }";

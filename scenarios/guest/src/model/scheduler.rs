@@ -108,9 +108,12 @@ pub(crate) struct Scheduler {
     preferred: Option<Tid>,
     /// Timeouts expire at multiples of this.
     slack: Nanos,
+    /// The number of forced handoffs that remain, and the stall of each.
+    handoffs: u32,
+    handoff_stall: Nanos,
 }
 
-duplicate!(Scheduler: deep [waiting] clone [runnable, suspended, current, preferred, slack]);
+duplicate!(Scheduler: deep [waiting] clone [runnable, suspended, current, preferred, slack, handoffs, handoff_stall]);
 
 impl Scheduler {
     pub(crate) fn new(slack: Nanos) -> Scheduler {
@@ -160,6 +163,22 @@ impl Scheduler {
     pub(crate) fn block(&mut self, tid: Tid, until: Until, deadline: Option<Deadline>) {
         self.remove(tid);
         self.waiting.push(Waiter { tid, until, deadline, changes: OnceCell::new() });
+    }
+
+    pub(crate) fn waiter_count(&self) -> usize {
+        self.waiting.len()
+    }
+
+    pub(crate) fn force_handoffs(&mut self, count: u32, stall: Nanos) {
+        (self.handoffs, self.handoff_stall) = (count, stall);
+    }
+
+    /// Stalls a thread that has woken another, if a forced handoff remains. Returns whether it did.
+    pub(crate) fn hand_off(&mut self, waker: Tid, time: Time) -> bool {
+        let Some(remaining) = self.handoffs.checked_sub(1) else { return false };
+        self.handoffs = remaining;
+        self.block(waker, Until::Woken, Some(time.after(self.handoff_stall)));
+        true
     }
 
     /// Lets another thread run next, if there is one. Returns whether there is.

@@ -43,6 +43,18 @@ fn a_futex_wakes_its_oldest_matching_waiters() {
 }
 
 #[test]
+fn a_forced_handoff_stalls_the_waker_a_limited_number_of_times() {
+    let mut scheduler = Scheduler::new(1);
+    scheduler.wake(1);
+    assert!(!scheduler.hand_off(1, at(0)));
+    scheduler.force_handoffs(1, 10);
+    assert!(scheduler.hand_off(1, at(5)));
+    assert_eq!(scheduler.next_wakeup(at(5)), Some(15));
+    scheduler.poll(at(15));
+    assert!(!scheduler.hand_off(1, at(15)) && scheduler.is_runnable(1));
+}
+
+#[test]
 fn a_timeout_expires_at_the_next_multiple_of_the_slack_and_follows_its_clock() {
     let (mut scheduler, mut rng) = (Scheduler::new(100), Seed(0).stream("threads"));
     scheduler.block(1, Until::Woken, Some(at(0).after(150)));

@@ -91,6 +91,8 @@ pub(in crate::programs) enum Feature {
     OwnerDumps,
     /// A race holds a statement for longer if the other request is slow.
     AdaptiveHolds,
+    /// After a hold, a request that waits in the application gets the next lock that is released.
+    LockHandoffs,
     /// A suite finds its project at its own path too, with the order of its files' times.
     ProjectAsOnHost,
     /// Tests wait for late ports, and reach the services on the host's network.
@@ -110,7 +112,7 @@ impl Feature {
     fn since(self) -> u64 {
         use Feature::*;
         match self {
-            LongCrashReports | SharedDiscovery | CrashLoops | OwnerDumps | AdaptiveHolds => 6,
+            LongCrashReports | SharedDiscovery | CrashLoops | OwnerDumps | AdaptiveHolds | LockHandoffs => 6,
             SyncedStartup | AdaptiveStartTimeout | StartDateOfImages => 3,
             LongRecovery | VerifiedRecovery | LifeCycleChecks | PeerTracking | ServiceReadiness => 3,
             HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,

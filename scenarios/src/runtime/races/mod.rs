@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use shaketable_sim::param::{Args, Value};
 use shaketable_verdicts::races::{Masks, Status, TrialResult};
 
-pub(crate) use plan::{all_trials, dependent_pairs, overlap, trials_like, unpaired};
+pub(crate) use plan::{all_trials, dependent_pairs, first_read, overlap, trials_like, unpaired};
 
 /// The keys of `[program.test]`.
 pub(crate) const RACE: &str = "race";
@@ -115,6 +115,8 @@ pub(crate) struct RaceReport {
     pub(crate) is_hopeless: bool,
     /// Whether a request has a new server error, although the tables are valid.
     pub(crate) is_only_error: bool,
+    /// The first conflicting read before the held statement.
+    pub(crate) first_read: Option<Hold>,
 }
 
 impl Pair {

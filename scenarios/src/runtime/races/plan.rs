@@ -13,6 +13,15 @@ const NEIGHBORS: usize = 2;
 /// one run, and a further pair also needs its control runs.
 const HEAD_START: usize = 2;
 
+/// The conflicting reads of a request that are held.
+#[derive(Clone, Copy, PartialEq)]
+enum Reads {
+    /// Those after the first, with which they may disagree.
+    Later,
+    /// The first too. If the application locks it, the other request runs right after it.
+    All,
+}
+
 pub(crate) fn overlap(one: &BTreeSet<String>, other: &BTreeSet<String>) -> bool {
     one.iter().any(|own| other.iter().any(|table| own == table || own == ANY_TABLE || table == ANY_TABLE))
 }
@@ -26,8 +35,8 @@ impl Writer {
 
     /// Returns its statements that conflict with another request, and the commits after them. The
     /// writes without an effect follow, because they often precede the read that becomes stale. Its
-    /// reads come last. They matter only after another read, with which they may disagree.
-    fn holds(&self, other: &Writer) -> Vec<Nth> {
+    /// reads come last.
+    fn holds(&self, other: &Writer, scope: Reads) -> Vec<Nth> {
         let (mut writes, mut reads, mut is_dirty) = (Vec::new(), Vec::new(), false);
         let mut ineffective = Vec::new();
         let last_write = self.statements.iter().rposition(|statement| !statement.writes.is_empty());
@@ -47,7 +56,11 @@ impl Writer {
                 reads.push(name);
             }
         }
-        writes.into_iter().chain(ineffective).chain(reads.into_iter().skip(1)).collect()
+        writes
+            .into_iter()
+            .chain(ineffective)
+            .chain(reads.into_iter().skip(usize::from(scope == Reads::Later)))
+            .collect()
     }
 
     /// Returns whether one conflicting statement may check, write and commit, so that no hold can
@@ -71,8 +84,8 @@ impl Writer {
 }
 
 /// Returns the holds of both requests in turn.
-fn holds(first: &Writer, second: &Writer) -> Vec<Hold> {
-    let sides = [(false, first.holds(second)), (true, second.holds(first))];
+fn holds(first: &Writer, second: &Writer, scope: Reads) -> Vec<Hold> {
+    let sides = [(false, first.holds(second, scope)), (true, second.holds(first, scope))];
     let mut holds = Vec::new();
     for (is_of_second, statements) in sides.into_iter().take(if first.position == second.position { 1 } else { 2 }) {
         holds.extend(statements.into_iter().map(|statement| Hold { is_of_second, statement }).enumerate());
@@ -114,7 +127,7 @@ fn candidates(writers: &[Writer]) -> impl Iterator<Item = Candidate<'_>> {
     let all = writers.iter().enumerate().flat_map(|(index, first)| {
         partners(writers[index..].iter()).into_iter().map(move |(second, between)| Candidate {
             requests: [first, second],
-            holds: holds(first, second),
+            holds: holds(first, second, Reads::Later),
             is_likely: between == 0 && (first.shape() == second.shape() || second.is_refused()),
             is_dependent: second.needs.contains(&first.position),
         })
@@ -148,12 +161,20 @@ pub(crate) fn trials_like(pair: &Pair, writers: &[Writer]) -> Vec<RaceTrial> {
             let own = Pair { after_test: first.after_test.clone(), requests: requests.into() };
             let is_possible = own == *pair || !second.needs.contains(&first.position);
             if is_possible && (first.position == second.position) == pair.is_symmetric() {
-                let holds = [None].into_iter().chain(holds(first, second).into_iter().map(Some));
+                let holds = [None].into_iter().chain(holds(first, second, Reads::All).into_iter().map(Some));
                 all.extend(holds.map(|hold| RaceTrial { pair: own.clone(), hold }));
             }
         }
     }
     all
+}
+
+/// Returns the first of a request's statements that reads one of the `written` tables.
+pub(crate) fn first_read(statements: &[&Statement], written: &BTreeSet<String>) -> Option<Nth> {
+    let index = statements.iter().position(|statement| overlap(&statement.reads, written))?;
+    let kind = statements[index].kind.clone();
+    let nth = statements[..=index].iter().filter(|statement| statement.kind == kind).count() as u64;
+    Some(Nth { kind, nth })
 }
 
 /// Returns the trials of all conflicting pairs, the likeliest first: each request against itself,
@@ -224,6 +245,16 @@ mod tests {
         };
         assert_eq!([count("POST /", [7, 7]), count("POST /", [7, 8]), count("PUT /", [0, 0])], [4, 3, 0]);
         assert_eq!([count("POST / pay", [7, 7]), count("POST / tag", [7, 7])], [4, 0]);
+    }
+
+    #[test]
+    fn the_search_for_a_fix_also_holds_the_first_read() {
+        let writers = [writer((0, &"saA"))];
+        let trials = trials_like(&all_trials(&writers)[0].pair, &writers);
+        let held = Vec::from_iter(trials.into_iter().filter_map(|trial| Some(trial.hold?.statement)));
+        assert_eq!(Vec::from_iter(held.iter().map(|statement| &statement.kind)), ["A", "a"]);
+        let statements = Vec::from_iter(&writers[0].statements);
+        assert_eq!(first_read(&statements, &statements[2].writes).as_ref(), held.last());
     }
 
     #[test]

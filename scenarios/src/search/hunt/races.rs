@@ -9,7 +9,7 @@ use shaketable_verdicts::races::pair_result;
 use shaketable_verdicts::trials::{List, Observation, State};
 
 use super::trial_result::TrialRun;
-use crate::runtime::races::{Pair, RaceTrial, Writer, all_trials, dependent_pairs};
+use crate::runtime::races::{Hold, Pair, RaceTrial, Writer, all_trials, dependent_pairs};
 use crate::runtime::requests::RequestReport;
 use crate::sweep::shards::Shard;
 
@@ -65,14 +65,12 @@ impl RaceList {
         self.trials.all().iter().any(|(other, state)| other.pair == trial.pair && !state.is_open())
     }
 
-    /// Adds the trial without a hold after this one. A held statement also stops the other request
-    /// if they share one connection, on which their statements could otherwise alternate. After a
-    /// server error, the pair is known to interfere, perhaps between its statements too.
-    fn add_unheld(&mut self, after: &RaceTrial) {
-        let unheld = RaceTrial { pair: after.pair.clone(), hold: None };
+    /// Adds a trial of the same pair after this one, unless the list has it.
+    fn add_after(&mut self, after: &RaceTrial, hold: Option<Hold>) {
+        let added = RaceTrial { pair: after.pair.clone(), hold };
         let index = |wanted: &RaceTrial| self.trials.all().iter().position(|(trial, _)| trial == wanted);
-        if let (Some(index), None) = (index(after), index(&unheld)) {
-            self.trials.insert(index + 1, unheld);
+        if let (Some(index), None) = (index(after), index(&added)) {
+            self.trials.insert(index + 1, added);
         }
     }
 
@@ -84,8 +82,15 @@ impl RaceList {
         self.varying.extend(report.masks.varying.iter().cloned());
         self.busy.extend(report.masks.busy.iter().cloned());
         self.errors.extend(report.is_only_error.then(|| trial.clone()));
+        // A held statement also stops the other request if they share one connection, on which
+        // their statements could otherwise alternate. After a server error, the pair is known to
+        // interfere, perhaps between its statements too.
         if report.result.is_queued || report.is_only_error {
-            self.add_unheld(trial);
+            self.add_after(trial, None);
+        }
+        // The application may release its lock between the read and the held statement.
+        if report.result.is_queued && report.first_read.is_some() {
+            self.add_after(trial, report.first_read.clone());
         }
         if report.is_hopeless {
             for other in Vec::from_iter(self.pending(Shard::WHOLE).cloned()) {

@@ -46,6 +46,10 @@ impl Machine for Kernel {
         self.change_preemption(how);
     }
 
+    fn force_handoffs(&mut self, count: u32, stall: Span) {
+        self.scheduler.force_handoffs(count, stall.as_nanos());
+    }
+
     fn take_disk_counts(&mut self) -> DiskCounts {
         std::mem::take(&mut self.data.counts)
     }

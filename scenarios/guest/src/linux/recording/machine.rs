@@ -95,6 +95,10 @@ impl Machine for Recorded {
         self.send(Request::SetPreemption(how.cloned().map(Box::new)));
     }
 
+    fn force_handoffs(&mut self, count: u32, stall: Span) {
+        self.send(Request::ForceHandoffs(count, stall));
+    }
+
     fn take_disk_counts(&mut self) -> DiskCounts {
         query!(self, Request::TakeDiskCounts, Counts).unwrap_or_default()
     }

@@ -249,6 +249,7 @@ impl Kernel {
     fn attempt(&mut self, mut call: Call) -> Result<Next, Error> {
         self.finish_requests_before(&call)?;
         self.hide_host_process()?;
+        let waiters = self.scheduler.waiter_count();
         let is_observed = self.config.observe.needs_results();
         let outcome = match if is_observed { self.dispatch_observed(&mut call) } else { self.dispatch(&mut call) } {
             Ok(Outcome::Block(_, on_signal))
@@ -278,7 +279,9 @@ impl Kernel {
         Ok(match outcome {
             Outcome::Return(result) => {
                 self.thread(call.tid).tracee.finish(result);
-                if call.free { Next::Continue(false) } else { Next::Reschedule }
+                let has_woken = self.scheduler.waiter_count() < waiters;
+                let is_stalled = has_woken && self.scheduler.hand_off(call.tid, self.time);
+                if call.free && !is_stalled { Next::Continue(false) } else { Next::Reschedule }
             }
             Outcome::Pass => Next::Continue(!call.free),
             Outcome::Block(until, _) => {

@@ -16,12 +16,14 @@ use shaketable_verdicts::races::{Control, Execution, Masks, Race, Status, TrialR
 
 use super::controls::Examination;
 use crate::programs::keys::search::RACE_CONTROL;
-use crate::programs::machine::races::Obstacle;
+use crate::programs::machine::races::{Obstacle, Phase, Trial};
 use crate::programs::machine::redaction::mask_name;
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::text::printable;
 use crate::runtime::Cancelled;
-use crate::runtime::races::{IGNORE_RACES, RaceReport, RaceTrial, Writer, ignored, is_on_route, unpaired};
+use crate::runtime::races::{
+    Hold, IGNORE_RACES, RaceReport, RaceTrial, Writer, first_read, ignored, is_on_route, unpaired,
+};
 
 const UNTESTED: &str = "untested-races";
 
@@ -159,11 +161,20 @@ pub(super) fn judge(
     }
     let tables = Vec::from_iter(own.statements.iter().flat_map(|one| one.statement.tables()).map(String::as_str));
     let result = TrialResult::new(&verdict, &masks, &tables);
-    let report = RaceReport { result, masks, is_hopeless: false, is_only_error: verdict == Verdict::NewError };
+    let first_read = trial.hold.as_ref().and_then(|hold| at_first_read(hold, own));
+    let report =
+        RaceReport { result, masks, is_hopeless: false, is_only_error: verdict == Verdict::NewError, first_read };
     // The overlap takes the place of a fault.
     let coverage = &mut run.outcome.run.coverage;
     EvidenceCounter::FaultActed.count_if(report.result.has_passed() && coverage.faults_acted == 0, coverage);
     Ok(report)
+}
+
+/// Moves a hold back to the first conflicting read of its request.
+fn at_first_read(hold: &Hold, trial: &Trial) -> Option<Hold> {
+    let written = trial.statements.iter().flat_map(|one| &one.statement.writes).cloned().collect();
+    let earlier = trial.statements.iter().filter(|one| one.phase == Phase::Before).map(|one| &one.statement);
+    Some(Hold { is_of_second: hold.is_of_second, statement: first_read(&Vec::from_iter(earlier), &written)? })
 }
 
 impl Examination<'_> {
@@ -226,6 +237,7 @@ impl Examination<'_> {
             masks: Masks::default(),
             is_hopeless: *is_general,
             is_only_error: false,
+            first_read: None,
         }
     }
 

@@ -8,7 +8,7 @@ use shaketable_reports::counted;
 use shaketable_reports::traffic::live::names_credential;
 use shaketable_sim::sort::CompactSort;
 use shaketable_verdicts::races::{
-    Changes, Control, MASK, Masks, Race, Results, Row, State, Status, Variant, is_within,
+    Changes, Control, MASK, Masks, Overlap, Race, Results, Row, State, Status, Variant, is_within,
 };
 
 use super::conflicts;
@@ -155,6 +155,9 @@ impl Story<'_> {
         match &self.trial.hold {
             None => "both were sent at the same time".to_owned(),
             Some(_) if !self.own.has_held => format!("the {other} was sent right after the {held} one's response"),
+            Some(hold) if self.own.overlap == Overlap::Queued => {
+                format!("the {other} waited in the application during the {held} one's `{}`", hold.statement.kind)
+            }
             Some(hold) => {
                 let verb = if self.own.has_overtaken { "ran" } else { "began" };
                 format!("the {other} {verb} before the {held} one's `{}`", hold.statement.kind)
@@ -229,8 +232,9 @@ impl Story<'_> {
         shown.truncate(2 * MAX_STATEMENTS);
         shown.compact_sort();
 
-        let (senders, unit) =
-            if self.own.has_held { (self.roles(), "request") } else { (["one", "other"], "connection") };
+        // Queued requests may take turns on one connection.
+        let is_attributed = self.own.has_held && self.own.overlap != Overlap::Queued;
+        let (senders, unit) = if is_attributed { (self.roles(), "request") } else { (["one", "other"], "connection") };
         let mut lines = vec![format!(
             "statements of each {unit}, in the order in which they were sent ({} of {}):",
             shown.len(),

@@ -35,6 +35,11 @@ const MAX_PERIODS: u64 = 3;
 /// A longer hold could make a correct server fail with one of its own timeouts.
 const MAX_HOLD: Span = Span::secs(10);
 
+/// A forced handoff outlasts CPython's switch interval of 5 ms. An interpreter needs several for
+/// one lock, but their sum must stay small, because it prolongs the wait of the other request.
+const HANDOFF_STALL: Span = Span::millis(15);
+const HANDOFFS: u32 = 16;
+
 /// The time for a response or a dump.
 const TIMEOUT: Span = Span::secs(60);
 
@@ -266,9 +271,7 @@ impl Driver {
                 if !self.ends_hold(index, config.program.model, now, elapsed) {
                     return Ok(false);
                 }
-                if let Some(sender) = self.gate.release() {
-                    io.actions.extend([Action::Log("(the held statement is released)".to_owned()), wake(sender)]);
-                }
+                self.release(config.program.model, hosts, io);
             }
             Step::AwaitResponses if (self.is_open(0) || self.is_open(1)) && elapsed < TIMEOUT => return Ok(false),
             Step::AwaitResponses => self.gate.is_logging = false,
@@ -288,6 +291,21 @@ impl Driver {
         self.has_timed_out =
             is_adaptive && self.has_overtaken && self.statuses[index].is_error() && elapsed >= usual + BLOCKED;
         (self.is_quiet(self.gate.messages, BLOCKED, now) && elapsed >= patience.min(MAX_HOLD)) || self.has_overtaken
+    }
+
+    /// Releases the held statement. If the other request waits for a lock of the application, it
+    /// must get that lock as soon as it is free. An unfair lock would return to the held request,
+    /// so a lock around each statement would look like one around all of them.
+    fn release(&mut self, model: ExecutionModel, hosts: &Hosts, io: &mut Io<'_>) {
+        let Some(sender) = self.gate.release() else { return };
+        io.actions.extend([Action::Log("(the held statement is released)".to_owned()), wake(sender)]);
+        if !self.has_overtaken
+            && !self.gate.has_overlap(self.script.database.server)
+            && model.has(Feature::LockHandoffs)
+            && let Some(host) = hosts.borrow().get(&sender).and_then(Weak::upgrade)
+        {
+            host.machine.borrow_mut().force_handoffs(HANDOFFS, HANDOFF_STALL);
+        }
     }
 
     fn send(&mut self, index: usize, config: &Config, io: &mut Io<'_>) {
