@@ -198,6 +198,19 @@ def with_timeout(db: Database) -> int:
     return 200
 
 
+def with_deadline(db: Database) -> int:
+    """Its mutex is correct, but it fails if a few short threads are slow."""
+    with MUTEX:
+        pay(db, "")
+        db("COMMIT")
+        began = time.monotonic()
+        for _ in range(5):
+            thread = threading.Thread(target=time.sleep, args=[0.001])
+            thread.start()
+            thread.join()
+        return 200 if time.monotonic() - began < 0.05 else 500
+
+
 def with_shared_connection(_: Database) -> int:
     """The requests take turns on one connection, for one statement at a time."""
     with MUTEX:
@@ -218,7 +231,7 @@ def with_short_locks(db: Database) -> int:
 
 
 def with_pool(_: Database) -> int:
-    """Each statement borrows the only connection of a pool. The first three precede the race."""
+    """Each statement borrows the only connection of a pool. Other work precedes the race."""
 
     def query(sql: str) -> list[int]:
         db = POOL.get()
@@ -228,6 +241,7 @@ def with_pool(_: Database) -> int:
 
     for table in ("users", "posts", "admins"):
         query(f"SELECT 1 FROM {table}")
+    time.sleep(0.03)
     [balance] = query("SELECT balance FROM wallets WHERE id = 1")
     query(f"UPDATE wallets SET balance = {balance - 3} WHERE id = 1")
     return 200
@@ -293,6 +307,7 @@ ROUTES: dict[str, Callable[[Database], int]] = {
     "slow": slow,
     "mutex": with_mutex,
     "impatient": with_timeout,
+    "deadline": with_deadline,
     "retried": retried,
     "tokens": with_tokens,
     "enqueue": enqueue,

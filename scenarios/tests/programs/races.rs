@@ -184,8 +184,22 @@ fn a_slow_request_is_not_mistaken_for_a_blocked_one() {
 fn a_mutex_whose_timeout_is_shorter_than_the_hold_is_no_race() {
     let application = Application::new("timeout");
     let race = "race = { first = 'POST /impatient', second = 'POST /impatient', hold = 'UPDATE wallets' }";
-    let report = application.call(&["impatient"], race).json("run s.toml --seed=0", 4);
-    assert_has(&report.to_string(), &["one after the other"]);
+    let project = application.call(&["impatient"], race);
+    for timeout in ["timeout=1", "timeout=0.1"] {
+        file(&project.0, "races.py", &include_str!("races.py").replace("timeout=1", timeout));
+        assert_has(&project.json("run s.toml --seed=0", 4).to_string(), &["one after the other"]);
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_deadline_that_forced_handoffs_exceed_is_no_race() {
+    let application = Application::new("deadline");
+    for hold in ["SELECT", "UPDATE wallets"] {
+        let race = format!("race = {{ first = 'POST /deadline', second = 'POST /deadline', hold = '{hold}' }}");
+        let report = application.call(&["deadline"], &race).json("run s.toml --seed=0", 4);
+        assert_has(&report.to_string(), &["one after the other"]);
+    }
 }
 
 #[test]

@@ -91,7 +91,7 @@ pub(in crate::programs) enum Feature {
     OwnerDumps,
     /// A race holds a statement for longer if the other request is slow.
     AdaptiveHolds,
-    /// After a hold, a request that waits in the application gets the next lock that is released.
+    /// After a held read, a request that waits in the application gets the next released lock.
     LockHandoffs,
     /// A suite finds its project at its own path too, with the order of its files' times.
     ProjectAsOnHost,

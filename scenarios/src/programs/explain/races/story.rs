@@ -192,15 +192,21 @@ impl Story<'_> {
         [heading].into_iter().chain(rows.iter().take(MAX_ROWS).map(describe)).chain(rest).collect()
     }
 
+    /// Returns whether the hold shows the request of each statement. Queued requests may take turns
+    /// on one connection.
+    fn knows_senders(&self) -> bool {
+        self.own.has_held && self.own.overlap != Overlap::Queued
+    }
+
     /// Returns whether each statement is in the right column. Nothing on the wire links it to its
     /// request, so this relies on the hold, and otherwise on its connection.
     fn sides(&self) -> Vec<bool> {
         let mut of_connection: BTreeMap<u64, bool> = BTreeMap::new();
         let side = |statement: &Logged| {
-            let is_right = match statement.phase {
-                Phase::Before | Phase::Held if self.own.has_held => false,
-                Phase::After if self.own.has_overtaken => false,
-                Phase::During => true,
+            let is_right = match self.knows_senders().then_some(statement.phase) {
+                Some(Phase::Before | Phase::Held) => false,
+                Some(Phase::After) if self.own.has_overtaken => false,
+                Some(Phase::During) => true,
                 _ => of_connection.get(&statement.connection).copied().unwrap_or(of_connection.len() % 2 == 1),
             };
             of_connection.insert(statement.connection, is_right);
@@ -232,9 +238,8 @@ impl Story<'_> {
         shown.truncate(2 * MAX_STATEMENTS);
         shown.compact_sort();
 
-        // Queued requests may take turns on one connection.
-        let is_attributed = self.own.has_held && self.own.overlap != Overlap::Queued;
-        let (senders, unit) = if is_attributed { (self.roles(), "request") } else { (["one", "other"], "connection") };
+        let (senders, unit) =
+            if self.knows_senders() { (self.roles(), "request") } else { (["one", "other"], "connection") };
         let mut lines = vec![format!(
             "statements of each {unit}, in the order in which they were sent ({} of {}):",
             shown.len(),

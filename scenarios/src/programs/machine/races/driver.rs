@@ -35,10 +35,15 @@ const MAX_PERIODS: u64 = 3;
 /// A longer hold could make a correct server fail with one of its own timeouts.
 const MAX_HOLD: Span = Span::secs(10);
 
-/// A forced handoff outlasts CPython's switch interval of 5 ms. An interpreter needs several for
-/// one lock, but their sum must stay small, because it prolongs the wait of the other request.
-const HANDOFF_STALL: Span = Span::millis(15);
-const HANDOFFS: u32 = 16;
+/// A request that fails this much later than it usually ends has waited for something.
+const MIN_TIMEOUT: Span = Span::millis(50);
+
+/// A forced handoff lasts as long as the waiting request usually does, and this much longer, which
+/// covers CPython's switch interval of 5 ms.
+const HANDOFF_MARGIN: Span = Span::millis(15);
+
+/// An interpreter needs several handoffs for one lock, and unrelated threads use up others.
+const MAX_HANDOFFS: u64 = 128;
 
 /// The time for a response or a dump.
 const TIMEOUT: Span = Span::secs(60);
@@ -101,6 +106,7 @@ pub(in crate::programs) struct Driver {
     is_cut_short: bool,
     /// Whether the other request has waited during the hold, and then failed.
     has_timed_out: bool,
+    has_forced_handoffs: bool,
     query: Option<Query>,
     accounts: Accounts,
     /// Whether the last command could not connect or log in.
@@ -130,6 +136,7 @@ impl Driver {
             has_overtaken: false,
             is_cut_short: false,
             has_timed_out: false,
+            has_forced_handoffs: false,
             query: None,
             accounts: Accounts::default(),
             is_login_refused: false,
@@ -271,7 +278,7 @@ impl Driver {
                 if !self.ends_hold(index, config.program.model, now, elapsed) {
                     return Ok(false);
                 }
-                self.release(config.program.model, hosts, io);
+                self.release(index, config.program.model, hosts, io);
             }
             Step::AwaitResponses if (self.is_open(0) || self.is_open(1)) && elapsed < TIMEOUT => return Ok(false),
             Step::AwaitResponses => self.gate.is_logging = false,
@@ -289,22 +296,26 @@ impl Driver {
         self.has_overtaken = !self.is_open(index);
         self.is_cut_short = !self.has_overtaken && patience > MAX_HOLD;
         self.has_timed_out =
-            is_adaptive && self.has_overtaken && self.statuses[index].is_error() && elapsed >= usual + BLOCKED;
+            is_adaptive && self.has_overtaken && self.statuses[index].is_error() && elapsed >= usual + MIN_TIMEOUT;
         (self.is_quiet(self.gate.messages, BLOCKED, now) && elapsed >= patience.min(MAX_HOLD)) || self.has_overtaken
     }
 
-    /// Releases the held statement. If the other request waits for a lock of the application, it
-    /// must get that lock as soon as it is free. An unfair lock would return to the held request,
-    /// so a lock around each statement would look like one around all of them.
-    fn release(&mut self, model: ExecutionModel, hosts: &Hosts, io: &mut Io<'_>) {
+    /// Releases the held statement. After a read, a request that waits for a lock of the
+    /// application must get it as soon as it is free. An unfair lock would return to the held
+    /// request, so a lock around each statement would look like one around all of them.
+    fn release(&mut self, other: usize, model: ExecutionModel, hosts: &Hosts, io: &mut Io<'_>) {
         let Some(sender) = self.gate.release() else { return };
         io.actions.extend([Action::Log("(the held statement is released)".to_owned()), wake(sender)]);
-        if !self.has_overtaken
+        if self.gate.has_held_read()
+            && !self.has_overtaken
             && !self.gate.has_overlap(self.script.database.server)
             && model.has(Feature::LockHandoffs)
             && let Some(host) = hosts.borrow().get(&sender).and_then(Weak::upgrade)
         {
-            host.machine.borrow_mut().force_handoffs(HANDOFFS, HANDOFF_STALL);
+            let stall = self.script.requests[other].duration + HANDOFF_MARGIN;
+            let count = MAX_HANDOFFS.min(MAX_HOLD.as_nanos() / stall.as_nanos());
+            host.machine.borrow_mut().force_handoffs(count as u32, stall);
+            self.has_forced_handoffs = true;
         }
     }
 
@@ -350,11 +361,15 @@ impl Driver {
         let inputs = self.script.requests.iter().map(|request| String::from_utf8_lossy(&request.bytes)).collect();
         let Dump { columns, unreadable, keys, .. } = self.base.take().unwrap_or_default();
         let has_hold = self.script.steps.iter().any(|step| matches!(step, Step::Hold(_)));
+        // Handoffs can exceed any deadline of the application, so only the database's errors count.
+        let is_stalled = self.has_forced_handoffs
+            && self.statuses.iter().any(|status| status.is_error())
+            && !self.gate.log.iter().any(Logged::is_error);
         let overlap = match self.gate.phase {
             Phase::Before if has_hold => Overlap::Missed,
             _ if self.is_cut_short => Overlap::Missed,
             _ if self.gate.has_overlap(self.script.database.server) => Overlap::Together,
-            _ if self.has_timed_out => Overlap::TimedOut,
+            _ if self.has_timed_out || is_stalled => Overlap::TimedOut,
             _ if self.has_overtaken => Overlap::Together,
             _ => Overlap::Queued,
         };

@@ -156,6 +156,11 @@ impl Gate {
         self.log.iter().any(|one| one.phase == Phase::During && one.response.is_none())
     }
 
+    pub(super) fn has_held_read(&self) -> bool {
+        let held = self.log.iter().find(|one| one.phase == Phase::Held);
+        held.is_some_and(|one| one.statement.writes.is_empty() && !one.statement.reads.is_empty())
+    }
+
     /// Returns whether both requests were at the database together. Nothing links a statement to
     /// its request, so only those count that wait for a lock or use a written table, and that the
     /// application does not send while it is idle.
