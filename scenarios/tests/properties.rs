@@ -83,7 +83,7 @@ fn the_last_line_counts_the_excused_seeds() {
     let scenario = "scenarios/tests/.verdicts/syncs-ignored.toml";
     let output = shaketable(&["run", scenario, "--seeds=0..3", "--out", out.to_str().expect("text")]);
     let last = output.stdout.lines().last().expect("a report");
-    assert!(last.ends_with("3 seeds exceeded the fault model"), "{}", output.stdout);
+    assert!(last.ends_with("assumption exceeded in 3 seeds"), "{}", output.stdout);
 }
 
 /// Returns the lines of the trace of a scenario.

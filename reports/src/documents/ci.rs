@@ -73,7 +73,7 @@ fn verdict(exit: Exit) -> (Tint, String) {
         Exit::Violation => (Tint::Bad, "not as expected"),
         Exit::Nondeterministic => (Tint::Bad, "nondeterministic or diverged"),
         Exit::Inconclusive => (Tint::Doubtful, "some results are inconclusive"),
-        Exit::NothingTested => (Tint::Doubtful, "nothing was tested"),
+        Exit::NothingTested => (Tint::Doubtful, "nothing tested"),
         Exit::Interrupted | Exit::Stopped => (Tint::Doubtful, "stopped"),
         Exit::Usage | Exit::Internal => (Tint::Bad, "error"),
     };

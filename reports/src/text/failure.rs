@@ -127,7 +127,7 @@ pub(super) fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
                 scenario.unmet.iter().partition(|unmet| is_missed(&scenario.coverage, &unmet.name));
             block.title(
                 color,
-                if missed.is_empty() { "nothing was tested" } else { "some properties were never satisfied" },
+                if missed.is_empty() { "nothing tested" } else { "some properties were never satisfied" },
                 "",
             );
             block.line("scenario", &scenario.name);

@@ -83,7 +83,7 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
         reproduce.into_iter().for_each(|command| block.reproduce(command));
         block
     };
-    let exceeded = scenario.exceeded.as_ref().map(|why| notice("faults exceed the fault model", why));
+    let exceeded = scenario.exceeded.as_ref().map(|why| notice("assumption exceeded", why));
     let inconclusive = scenario.inconclusive.as_ref().map(|why| notice("inconclusive", why));
     let wavering = scenario.wavering.as_ref().map(|wavering| {
         let mut block = Block::new(style);

@@ -114,7 +114,7 @@ pub(crate) fn gaps(scenarios: &[Tested], checklist: &Checklist, style: Style) ->
 pub(crate) fn excused<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> String {
     match scenarios.into_iter().filter_map(|tested| tested.exceeded.as_ref()).map(|notice| notice.seeds).sum() {
         0 => String::new(),
-        seeds => format!("; {} exceeded the fault model", counted(seeds, "seed")),
+        seeds => format!("; assumption exceeded in {}", counted(seeds, "seed")),
     }
 }
 

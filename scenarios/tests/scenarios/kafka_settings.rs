@@ -64,7 +64,7 @@ fn each_setting_passes_under_faults() {
     ] {
         let rest = format!("{FAULTS}[expect]\nreach = {{ completed-ops = 500, transactions-committed = 50 }}\n");
         let report = expect("faults", &scenario("partitioned-log", settings, &rest), &["run"], 0);
-        assert!(!report.contains("exceeded the fault model") && !report.contains("not tested"), "{settings}: {report}");
+        assert!(!report.contains("assumption exceeded") && !report.contains("not tested"), "{settings}: {report}");
     }
 }
 

@@ -37,10 +37,7 @@ fn passes(folder: &Path, protocol: &str, clients: &str) -> bool {
     sizes.truncate(scaled(1, 3));
     if !sizes.is_empty() {
         let Output { stdout, stderr, code } = run(folder, protocol, &sizes, clients);
-        assert!(
-            code == Some(0) && !stdout.contains("exceeded the fault model"),
-            "{protocol}\n{clients}{stdout}{stderr}"
-        );
+        assert!(code == Some(0) && !stdout.contains("assumption exceeded"), "{protocol}\n{clients}{stdout}{stderr}");
     }
     !sizes.is_empty()
 }

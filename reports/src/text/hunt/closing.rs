@@ -96,7 +96,7 @@ fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
         let others = [
             (sum(|it| it.wavering.as_ref().map_or(0, |runs| runs.seeds)), "nondeterministic"),
             (sum(|it| it.inconclusive.as_ref().map_or(0, |runs| runs.seeds)), "inconclusive"),
-            (sum(|it| it.exceeded.as_ref().map_or(0, |runs| runs.seeds)), "beyond the fault model"),
+            (sum(|it| it.exceeded.as_ref().map_or(0, |runs| runs.seeds)), "assumption exceeded"),
         ];
         let size = if scenarios.len() > 1 { format!(" ({} scenarios)", scenarios.len()) } else { String::new() };
         rows.push(row(&(name(scenarios[0]) + &size), counted(sum(|it| it.runs), "run"), sum(|it| it.finding), &others));

@@ -74,7 +74,7 @@ Exit codes:
     1  an unexpected violation, or an expected violation that did not occur
     2  invalid arguments or an invalid input file
     3  inconclusive: a budget ran out, a quorum was still catching up, or a program cannot be simulated
-    4  nothing was tested: a pass lacks its evidence, or the faults exceeded the fault model
+    4  nothing tested: a pass lacks its evidence, or the faults exceeded the fault model
     5  a run was nondeterministic, or a replay diverged from the recording
    70  internal error
    75  `shrink` or `blame` ran out of budget; `shrink` resumes if you run it again

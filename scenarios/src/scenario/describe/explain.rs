@@ -185,7 +185,21 @@ mod tests {
             assert!(text.contains(&format!("The exit code is {}.", outcome.exit().code())), "{text}");
         }
         let cases = [Alone, StillFails, Holds, Fixed, FailsAgain, FailsDifferently, Diverged, Undecided];
-        let others = ["held", "not checked", "missed", "tolerated", "unchecked", "pending", "FAILED", "to review"];
+        let others = [
+            "held",
+            "not checked",
+            "missed",
+            "tolerated",
+            "unchecked",
+            "pending",
+            "FAILED",
+            "to review",
+            "REVIEW",
+            "suspected",
+            "nothing found",
+            "not as expected",
+            "not linearizable",
+        ];
         for name in cases.map(Judgement::name).into_iter().chain(others) {
             assert_eq!(result(name), result(&name.replace(' ', "-")));
         }
