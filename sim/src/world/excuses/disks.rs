@@ -56,9 +56,12 @@ impl Core<'_> {
         self.evidence.losses.push(Loss { node, fault, at: self.now, cause });
     }
 
-    /// Returns the faults that lost data at this node.
+    /// Returns the faults that lost data at this node. A node that is down has also lost the
+    /// damaged records that it has yet to read.
     pub(in crate::world) fn loss_faults(&self, node: NodeId) -> impl Iterator<Item = usize> {
-        self.evidence.losses.iter().filter(move |loss| loss.node == node).map(|loss| loss.fault)
+        let machine = &self.machines[node.index()];
+        let unread = machine.disk.unread_damage().iter().filter(|_| !machine.up).map(|damage| damage.fault);
+        self.evidence.losses.iter().filter(move |loss| loss.node == node).map(|loss| loss.fault).chain(unread)
     }
 
     /// No fault model includes silent loss. Detectable loss exceeds a declared model if it affects
