@@ -3,8 +3,8 @@
 //! In *overtime*, the load continues until the open waits have ended. Conditions that only a check
 //! can observe, such as convergence, get further *rounds*, each of which ends with that check.
 //!
-//! The first such check is `within` after the heal, or else at `duration`. A built-in protocol
-//! lengthens the run if its invariants need more time. For other systems, a failed check is
+//! The first such check is `within` after the heal, or else at `duration`. Most built-in protocols
+//! lengthen the run if their invariants need more time. For other systems, a failed check is
 //! repeated at doubling intervals until the bound. A service counts as ready only from its next
 //! health check, which follows within a second, or a sixteenth of a long wait.
 
@@ -137,7 +137,7 @@ impl Core<'_> {
         recovered.retain(|node| !waiting.contains(&Party::Node(*node)));
         let includes_all = !self.checks_liveness();
         self.check_protocol_after_heal(&|node| includes_all || recovered.contains(&node));
-        if self.recovery.is_lenient && !self.traits.is_built_in {
+        if self.recovery.is_lenient && self.traits.rechecks_after_heal {
             self.recovery.unmet = self.verdict.take();
         }
     }
