@@ -18,6 +18,10 @@ use super::rules::SnapshotAction;
 use super::types::{Appended, EntryId, InstallSnapshot, LogIndex, Msg, Outcome, PieceOf, Shared, Snapshot, Term};
 use super::{Raft, Role, milestones};
 
+/// A newer snapshot replaces one of which no chunk is acknowledged. If snapshots are taken faster
+/// than a round trip, that would never end, so it stops after this many replies for replaced ones.
+const MAX_LATE_REPLIES: u32 = 32;
+
 /// A snapshot that is being sent to a follower. It stays the same until it has arrived, even if the
 /// leader takes newer ones meanwhile.
 #[derive(Clone, Debug)]
@@ -25,6 +29,8 @@ pub(super) struct Outgoing<P> {
     snapshot: Snapshot<P>,
     /// Number of pieces that the follower has.
     received: u32,
+    /// Number of replies for earlier snapshots.
+    late_replies: u32,
 }
 
 /// A snapshot of which only the first pieces have arrived. Volatile: a follower that crashes is
@@ -42,6 +48,7 @@ impl<P: Clone> Outgoing<P> {
     /// Returns whether that is news. It is none if a chunk came twice; if each such answer caused
     /// another chunk, there would be more and more of them.
     pub(super) fn on_partial(&mut self, last: EntryId, received: u32) -> bool {
+        self.late_replies += u32::from(last < self.snapshot.last);
         let news = last == self.snapshot.last && received != self.received;
         if news {
             self.received = received;
@@ -177,8 +184,13 @@ impl<S: Spec> Raft<S> {
     pub(super) fn send_chunk(&mut self, to: NodeId, ctx: &mut Ctx<'_, Self>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let snapshot = self.snapshot.as_ref().expect("a log that does not begin at 1 begins behind a snapshot");
-        let outgoing = leader.outgoing.get_or_insert_with(to, || Outgoing { snapshot: snapshot.clone(), received: 0 });
-        if outgoing.received == 0 && outgoing.snapshot.last != snapshot.last {
+        let outgoing = leader.outgoing.get_or_insert_with(to, || Outgoing {
+            snapshot: snapshot.clone(),
+            received: 0,
+            late_replies: 0,
+        });
+        if outgoing.received == 0 && outgoing.late_replies < MAX_LATE_REPLIES && outgoing.snapshot.last != snapshot.last
+        {
             outgoing.snapshot = snapshot.clone(); // Nothing of the old one has arrived.
         }
         let (last, rest) = (outgoing.snapshot.last, outgoing.rest());
