@@ -137,7 +137,20 @@ fn has_other_names(_: &File) -> io::Result<bool> {
 /// # Errors
 /// If the file cannot be written.
 pub(crate) fn write_anew(folder: &Path, stem: &str, text: &str) -> io::Result<(PathBuf, bool)> {
-    write_anew_by(folder, stem, text, &|from, to| fs::hard_link(from, to))
+    write_anew_announced(folder, stem, text, &|_| ())
+}
+
+/// Like [`write_anew`], but passes each path to `announce` before trying to create it.
+pub(crate) fn write_anew_announced(
+    folder: &Path,
+    stem: &str,
+    text: &str,
+    announce: &dyn Fn(&Path),
+) -> io::Result<(PathBuf, bool)> {
+    write_anew_by(folder, stem, text, &|from, to| {
+        announce(to);
+        fs::hard_link(from, to)
+    })
 }
 
 /// Creates a hard link. Tests replace it to simulate a file system that has none.

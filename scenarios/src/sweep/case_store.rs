@@ -291,11 +291,10 @@ impl Cases {
     /// # Errors
     /// If it cannot be written, or if the file would not reproduce the run.
     pub(crate) fn save(&self, scenario: &Scenario, run: &Run<AnyService>, signature: &str) -> Result<PathBuf, String> {
-        self.save_with(self.render, scenario, run, signature, Start::Boot, &|_, _| ())
+        self.save_with(self.render, scenario, run, signature, Start::Boot, write_anew)
     }
 
-    /// Like [`save`](Cases::save), but with this format. First passes the preferred file name and
-    /// the text to `announce`.
+    /// Like [`save`](Cases::save), but with this format and this writer.
     pub(crate) fn save_with(
         &self,
         render: Render,
@@ -303,12 +302,11 @@ impl Cases {
         run: &Run<AnyService>,
         signature: &str,
         start: Start,
-        announce: &dyn Fn(&str, &str),
+        write: Writer,
     ) -> Result<PathBuf, String> {
         let name = stem(&scenario.path, Side::Own, signature, run.seed.0);
         let text = self.verified_text(render, scenario, run, start)?;
-        announce(&format!("{name}.toml"), &text);
-        let written = write_anew(&self.folder, &name, &text);
+        let written = write(&self.folder, &name, &text);
         let cannot = |error| format!("could not save {name} in {}: {error}", self.folder.display());
         written.map(|(path, _)| path).map_err(cannot)
     }
@@ -338,6 +336,9 @@ impl Cases {
         if is_confirmed && confirmation::reproduces(&back, run) { Ok(text) } else { Err(differs()) }
     }
 }
+
+/// Writes a new file, as [`write_anew`] does.
+type Writer = fn(&Path, &str, &str) -> std::io::Result<(PathBuf, bool)>;
 
 /// Returns the command that replays the file, or runs the seed again if there is none.
 fn reproduce_command(written: Option<&Path>, scenario: &Path, strategy: Strategy, side: Side, seed: u64) -> String {

@@ -1,5 +1,7 @@
 //! What a hunt claims about its trials and its stored failures.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::compiler::compile;
 use super::project::{Project, assert_has, case_of};
 use super::rebuilds::edit;
@@ -74,12 +76,47 @@ fn a_fault_that_only_delays_a_crash_site_is_not_necessary() {
 #[test]
 #[ignore = "nightly"]
 fn a_hunt_keeps_a_failure_that_a_rebuild_has_only_moved() {
-    let project = Project(folder("programs-trials-rebuild"));
+    for comment in ["# A note by the user.\n", ""] {
+        let project = Project(folder(&format!("programs-trials-rebuild-{}", comment.len())));
+        let read = |case: &str| std::fs::read_to_string(project.0.join(case)).expect("a case");
+        let hunt = |runs: u32| -> Vec<String> {
+            let hunted = project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 1);
+            let causes = hunted["found"][0]["causes"].as_array().expect("several classes of fault");
+            causes.iter().map(|found| case_of(found).to_owned()).collect()
+        };
+        orders(&project, 2, "800000");
+        let saved: BTreeMap<_, _> = hunt(16).into_iter().map(|case| (case.clone(), read(&case) + comment)).collect();
+        for (case, text) in &saved {
+            file(&project.0, case, text);
+        }
+
+        orders(&project, 2, "700000");
+        let (kept, renewed): (Vec<_>, Vec<_>) =
+            hunt(1).into_iter().partition(|case| saved.get(case) == Some(&read(case)));
+        assert!(!renewed.is_empty(), "the rebuild must move a failure");
+        for case in &renewed {
+            assert_has(&project.expect(&["replay", case], 1), &["exactly as recorded"]);
+            assert_eq!(saved.contains_key(case), comment.is_empty(), "only an unedited case is replaced: {case}");
+        }
+        for case in &kept {
+            assert_has(&project.expect(&["replay", case], 1), &["still fails"]);
+        }
+        assert!(comment.is_empty() || saved.iter().all(|(case, text)| read(case) == *text));
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_hunt_leaves_only_the_cases_that_it_reports() {
+    let project = Project(folder("programs-trials-superseded"));
     orders(&project, 2, "800000");
-    project.json("hunt s.toml --from=0 --runs=16", 1);
-    orders(&project, 2, "700000");
-    let resumed = project.json("hunt s.toml --from=0 --runs=1", 1);
-    assert_has(&project.expect(&["replay", case_of(&resumed["found"][0])], 1), &["exactly as recorded"]);
+    // One seed fails in several ways, so its cases have numbered names.
+    let hunted = project.json("hunt s.toml --from=0 --runs=16", 1);
+    let causes = hunted["found"][0]["causes"].as_array().expect("several classes of fault");
+    let reported: BTreeSet<_> = causes.iter().map(|found| project.0.join(case_of(found))).collect();
+    let entries = std::fs::read_dir(project.0.join(hunted["folder"].as_str().expect("a path"))).expect("a folder");
+    let paths = entries.map(|entry| entry.expect("an entry").path());
+    assert_eq!(paths.filter(|path| path.extension() == Some("toml".as_ref())).collect::<BTreeSet<_>>(), reported);
 }
 
 #[test]

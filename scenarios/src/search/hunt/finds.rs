@@ -206,8 +206,7 @@ impl Hunt<'_> {
         render: Render,
         start: Start,
     ) -> Evidence {
-        let claim = |name: &str, text: &str| ledger::claim(&self.store.folder, name, text);
-        match self.cases.save_with(render, scenario, run, signature, start, &claim) {
+        match self.cases.save_with(render, scenario, run, signature, start, ledger::write) {
             Ok(path) => Evidence::Case(file_name(&path)),
             Err(trouble) => {
                 self.troubles.push(trouble);

@@ -4,12 +4,12 @@
 //! user's. The list is separate from the state, because it must outlive a restart and a kill.
 
 use std::fs::{self, File};
-use std::io::Write;
-use std::path::Path;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
 
 use shaketable_sim::digest::digest_of;
 
-use crate::output::atomic_file::write_atomic;
+use crate::output::atomic_file::{write_anew_announced, write_atomic};
 use crate::output::own_files::HUNT_LEDGER;
 
 fn entry(name: &str, text: &str) -> String {
@@ -33,12 +33,16 @@ fn owns(folder: &Path, name: &str) -> bool {
     is_regular && fs::read_to_string(&path).is_ok_and(|text| has(folder, &entry(name, &text)))
 }
 
-/// Records a case that is about to be written, unless a file already has its name.
-pub(super) fn claim(folder: &Path, name: &str, text: &str) {
-    let entry = entry(name, text);
-    if fs::symlink_metadata(folder.join(name)).is_err() && !has(folder, &entry) {
-        add(folder, &entry);
-    }
+/// Writes a case under the first free name. Returns its path, and whether it is new.
+///
+/// The case is listed before it exists, so that a kill cannot leave it unlisted.
+pub(super) fn write(folder: &Path, stem: &str, text: &str) -> io::Result<(PathBuf, bool)> {
+    write_anew_announced(folder, stem, text, &|path| {
+        let entry = entry(&path.file_name().unwrap_or_default().to_string_lossy(), text);
+        if fs::symlink_metadata(path).is_err() && !has(folder, &entry) {
+            add(folder, &entry);
+        }
+    })
 }
 
 /// Deletes a case if it is still as a hunt wrote it.
@@ -59,8 +63,7 @@ pub(super) fn replace(folder: &Path, old: &str, new: &str) -> bool {
     add(folder, &entry(old, &text));
     let is_replaced = write_atomic(&folder.join(old), &text).is_ok();
     if is_replaced {
-        // Its name has a number if `old` had the preferred one, and then it was never claimed.
-        let _ = fs::remove_file(folder.join(new));
+        remove(folder, new);
     }
     is_replaced
 }

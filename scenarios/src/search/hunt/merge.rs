@@ -17,7 +17,6 @@ use super::scheduling::TURN;
 use super::state::{Doubt, Evidence, Find, Lane, State};
 use super::store::{Earlier, FILE, Identity, Record, Store, parse};
 use crate::input;
-use crate::output::atomic_file::write_anew;
 use crate::sweep::shards::{Probe, Refusal, Shard, none_missing};
 
 const FOLDER_PREFIX: &str = "hunt-shard-";
@@ -226,8 +225,7 @@ impl Merged {
 fn copy_case(source: &Path, target: &Path) -> Result<String, String> {
     let cannot = |error| format!("error: cannot copy {}: {error}\n", source.display());
     let text = fs::read_to_string(source).map_err(cannot)?;
-    ledger::claim(target, &file_name(source), &text);
-    let (copy, _) = write_anew(target, &input::stem(source), &text).map_err(cannot)?;
+    let (copy, _) = ledger::write(target, &input::stem(source), &text).map_err(cannot)?;
     Ok(file_name(&copy))
 }
 

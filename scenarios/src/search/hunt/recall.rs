@@ -10,6 +10,7 @@ use shaketable_sim::sorted::Set;
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::finds::{counted_cause, expects, file_name, remove_case};
+use super::ledger;
 use super::state::{Evidence, Find, Kept, State};
 use super::store::Store;
 use crate::cases::case_format::render;
@@ -17,7 +18,7 @@ use crate::cases::replay::{Comparison, compare};
 use crate::execution::failure::has_signature;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
-use crate::output::atomic_file::write_atomic;
+use crate::input;
 use crate::output::terminal::tell;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::RunCost;
@@ -49,11 +50,12 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
         let Ok(mut case) = read(&path, tables, false) else { continue };
         // A hunt restarts after a rebuild. Its later starts need not repeat the search.
         if state.runs() == 0 && scenarios.iter().any(|scenario| scenario.origin() == case.origin()) {
-            match renew(&case, tables) {
+            match renew(&case, &store.folder, tables) {
                 Ok(renewed) => case = renewed.unwrap_or(case),
                 Err(why) => troubles.push(why),
             }
         }
+        let path = case.path.clone();
         let Some(recorded) = case.recorded.clone().filter(|recorded| recorded.shrunk_from.is_none()) else { continue };
         match replay_case(&case, &recorded, scenarios) {
             Ok((expected, Outcome { run, diagnosis })) => {
@@ -89,11 +91,12 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
 }
 
 /// Replaces a case that no longer fails by a variation that does. Another build has other timing,
-/// so one passing run does not show that its bug is gone.
+/// so one passing run does not show that its bug is gone. If the user has edited the case, the
+/// variation gets a file of its own.
 ///
 /// # Errors
 /// If the new case cannot be saved.
-fn renew(case: &Scenario, tables: &Tables) -> Result<Option<Scenario>, String> {
+fn renew(case: &Scenario, folder: &Path, tables: &Tables) -> Result<Option<Scenario>, String> {
     let Some(recorded) = case.recorded.as_ref().filter(|recorded| recorded.shrunk_from.is_none()) else {
         return Ok(None);
     };
@@ -108,8 +111,12 @@ fn renew(case: &Scenario, tables: &Tables) -> Result<Option<Scenario>, String> {
     let Some(found) = found.filter(|_| replayed.judgement() == Judgement::StillFails) else { return Ok(None) };
     let provenance = unlimited(Runner::UNLIMITED.provenance(Subject::own(&found), run.seed));
     let text = render(&found, &run, Observed { cause, provenance });
-    let renewed = load(&case.path, &text, tables).map_err(|wrong| wrong.render(false))?;
-    write_atomic(&case.path, &text).map_err(|error| format!("cannot write {}: {error}", case.path.display()))?;
+    let mut renewed = load(&case.path, &text, tables).map_err(|wrong| wrong.render(false))?;
+    let (path, _) = ledger::write(folder, &input::stem(&case.path), &text)
+        .map_err(|error| format!("cannot save a variation of {}: {error}", case.path.display()))?;
+    if !ledger::replace(folder, &file_name(&case.path), &file_name(&path)) {
+        renewed.path = path;
+    }
     Ok(Some(renewed))
 }
 
