@@ -65,7 +65,7 @@
 //!   it has left the cluster and is made a member again.
 //! - A learner is promoted as soon as it has everything that was in the log two heartbeats ago, and
 //!   not after a number of rounds (thesis §4.2.1). A leader makes no change by which the cluster
-//!   would depend on servers that lag behind.
+//!   would depend on servers that lag behind, and aborts one that needs a server which is too slow.
 //! - A leader that has committed its own removal tells another server to stand for election.
 
 use shaketable_sim::id::{NodeId, RequestId};
@@ -78,6 +78,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 
 pub mod bugs;
 pub(crate) mod catalogue;
+mod catch_up;
 pub mod config;
 #[doc(hidden)]
 pub mod configuration;

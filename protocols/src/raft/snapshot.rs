@@ -6,7 +6,7 @@
 //!   lacks. Chunks are sent one at a time: each must be acknowledged before the next is sent, and
 //!   is resent as entries are.
 //! - If two snapshots are outdated on arrival, the leader takes no further one until that follower
-//!   has caught up.
+//!   has caught up. During an overdue membership change, any transfer has that effect.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;

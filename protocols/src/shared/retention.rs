@@ -39,14 +39,14 @@ impl Retention {
     /// Notes that a follower has installed a snapshot up to `last`, if that leaves it far behind.
     pub(crate) fn on_outdated_snapshot(&mut self, follower: NodeId, last: u64, commit: u64, now: Instant) {
         if commit.saturating_sub(last) >= MIN_LAG {
-            self.track(follower, last, now);
+            let is_looping = self.0.contains_key(&follower);
+            self.0.insert(follower, Follower { position: (last, 0), since: now, is_looping, backlog: None });
         }
     }
 
-    /// Notes that a follower has installed a snapshot up to `last`, however little it lags.
-    pub(crate) fn track(&mut self, follower: NodeId, last: u64, now: Instant) {
-        let is_looping = self.0.contains_key(&follower);
-        self.0.insert(follower, Follower { position: (last, 0), since: now, is_looping, backlog: None });
+    /// Retains the log from now on for a follower with the entries up to `last`, whatever its lag.
+    pub(crate) fn retain_for(&mut self, follower: NodeId, last: u64, now: Instant) {
+        self.0.insert(follower, Follower { position: (last, 0), since: now, is_looping: true, backlog: None });
     }
 
     pub(crate) fn followers(&self) -> Vec<NodeId> {

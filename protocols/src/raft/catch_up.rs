@@ -1,0 +1,129 @@
+//! Decides whether servers keep up with the log, as a membership change requires (thesis §4.2.1).
+//!
+//! A change first waits for servers to be within two heartbeats of the log. Under a steady load, a
+//! distant server never is, nor is one that gets all its updates from snapshots. For an *overdue*
+//! change, the leader therefore accepts a lag of an election timeout, and retains its log. Doing so
+//! from the start would change the runs of saved cases.
+//!
+//! A server that replicates hardly faster than the clients write may never catch up, so the
+//! leader aborts a change that needs it.
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::time::Span;
+
+use super::config::Config;
+use super::progress::Progress;
+use super::types::LogIndex;
+
+/// The number of election timeouts after which a change is overdue, and over which a server's
+/// speed is measured.
+const PATIENCE: u64 = 4;
+
+/// A leader's measurements of the lag of its followers.
+#[derive(Clone, Debug)]
+pub(super) struct CatchUp {
+    /// The end of the log at the last two samples. These are a heartbeat apart, or an election
+    /// timeout during an overdue change.
+    tails: (LogIndex, LogIndex),
+    /// How long the membership change has been in progress, in whole heartbeats.
+    change_age: Span,
+    /// By server. Empty unless the change is overdue.
+    trends: Vec<Trend>,
+}
+
+/// The speed of one server, sampled once per election timeout.
+#[derive(Clone, Copy, Debug, Default)]
+struct Trend {
+    matched: u64,
+    /// The server's last entry and the leader's at the start of the measurement.
+    start: (u64, u64),
+    samples: u64,
+    is_too_slow: bool,
+}
+
+impl Trend {
+    /// A measurement needs a server that advances throughout, with a lag beyond the `capacity` of
+    /// its window. A silent or merely distant server may recover when a fault ends.
+    fn sample(&mut self, matched: u64, last: u64, capacity: u64) {
+        let lags = |(matched, last): (u64, u64)| matched + capacity < last;
+        let is_saturated = matched > self.matched && lags(self.start) && lags((matched, last));
+        self.matched = matched;
+        self.samples += 1;
+        self.is_too_slow =
+            is_saturated && self.samples == PATIENCE && !converges(matched - self.start.0, last - self.start.1);
+        if !is_saturated || self.samples == PATIENCE {
+            (self.start, self.samples) = ((matched, last), 0);
+        }
+    }
+}
+
+/// Returns whether a server catches up soon enough. The thesis (§4.2.1) allows ten rounds, each of
+/// which sends the entries written during the previous one. Rounds that shrink by a quarter reduce
+/// a lag of seconds to an election timeout by then. Comparing the rates saves waiting for them.
+fn converges(replicated: u64, written: u64) -> bool {
+    4 * written <= 3 * replicated
+}
+
+impl CatchUp {
+    pub(super) fn new(first: LogIndex) -> CatchUp {
+        CatchUp { tails: (first, first), change_age: Span::ZERO, trends: Vec::new() }
+    }
+
+    /// Takes the samples that are due. `last` is the end of the log.
+    #[inline]
+    pub(super) fn on_heartbeat(&mut self, is_changing: bool, last: LogIndex, peers: &[Progress], config: &Config) {
+        self.change_age = if is_changing { self.change_age + config.heartbeat } else { Span::ZERO };
+        if !self.is_overdue(config) {
+            self.tails = (self.tails.1, last);
+            self.trends.clear();
+            return;
+        }
+        let (age, heartbeat) = (self.change_age.as_nanos(), config.heartbeat.as_nanos());
+        let is_due = |period: Span| age % period.as_nanos().max(heartbeat) < heartbeat;
+        if is_due(config.election_timeout.0) {
+            self.tails = (self.tails.1, last);
+        }
+        if is_due(config.election_timeout.1) {
+            self.trends.resize(peers.len(), Trend::default());
+            for (trend, peer) in self.trends.iter_mut().zip(peers) {
+                trend.sample(peer.matched.get(), last.get(), (config.window * config.batch) as u64);
+            }
+        }
+    }
+
+    pub(super) fn is_overdue(&self, config: &Config) -> bool {
+        self.change_age > config.election_timeout.1.times(PATIENCE)
+    }
+
+    /// Returns whether a server has everything that was in the log two samples ago.
+    pub(super) fn keeps_up(&self, peer: &Progress) -> bool {
+        peer.matched >= self.tails.0
+    }
+
+    /// Returns whether a server has replicated at its full speed and does not [converge](converges).
+    pub(super) fn is_too_slow(&self, server: NodeId) -> bool {
+        self.trends.get(server.index()).is_some_and(|trend| trend.is_too_slow)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_saturated_server_that_does_not_converge_is_too_slow() {
+        // The log starts with 200 entries, and grows by 10 in each sample.
+        let is_too_slow = |matched: fn(u64) -> u64, capacity| {
+            let mut trend = Trend::default();
+            (0..3 * PATIENCE).any(|time| {
+                trend.sample(matched(time), 200 + 10 * time, capacity);
+                trend.is_too_slow
+            })
+        };
+        assert!(is_too_slow(|time| 10 * time, 199));
+        assert!(!is_too_slow(|time| 10 * time, 200), "it is only distant");
+        assert!(is_too_slow(|time| 13 * time, 1));
+        assert!(!is_too_slow(|time| 14 * time, 1), "it is catching up");
+        assert!(!is_too_slow(|time| time.min(PATIENCE - 1), 1), "it has stopped");
+    }
+}
