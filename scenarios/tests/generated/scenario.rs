@@ -153,9 +153,10 @@ impl Generator {
         let (Some(heal), model) = (self.plan.heal, self.model()) else { return };
         if percent(&mut self.rng, 20) {
             let longest = Span::nanos(model.patience.as_nanos() / 8).clamp(Span::millis(10), Span::millis(40));
-            // An upload or a task takes many round trips. If they outlast its timeout, the stall is
-            // real.
-            let longest = if ["files", "mapreduce"].contains(&self.protocol.name) { Span::millis(3) } else { longest };
+            // An upload, a task or a contended transaction takes many round trips. If they outlast
+            // its timeout, the stall is real.
+            let has_many_trips = ["files", "mapreduce", "transactions"].contains(&self.protocol.name);
+            let longest = if has_many_trips { Span::millis(3) } else { longest };
             let by = Value::Delay(Delay::Fixed(span(&mut self.rng, Span::nanos(longest.as_nanos() / 4), longest)));
             let args = [("from", target("all")), ("to", target("all")), ("by", by)];
             self.add_if_valid("slow-link", &args, Start::At(Instant::ZERO));
