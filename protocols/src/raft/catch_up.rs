@@ -19,6 +19,9 @@ use super::types::LogIndex;
 /// speed is measured.
 const PATIENCE: u64 = 4;
 
+/// Keeps the time until a change is overdue well below the default recovery bound.
+const MAX_WAIT: Span = Span::secs(10);
+
 /// A leader's measurements of the lag of its followers.
 #[derive(Clone, Debug)]
 pub(super) struct CatchUp {
@@ -92,7 +95,7 @@ impl CatchUp {
     }
 
     pub(super) fn is_overdue(&self, config: &Config) -> bool {
-        self.change_age > config.election_timeout.1.times(PATIENCE)
+        self.change_age > config.election_timeout.1.times(PATIENCE).min(MAX_WAIT)
     }
 
     /// Returns whether a server has everything that was in the log two samples ago.
@@ -100,7 +103,7 @@ impl CatchUp {
         peer.matched >= self.tails.0
     }
 
-    /// Returns whether a server has replicated at its full speed and does not [converge](converges).
+    /// Returns whether a server has replicated at its full speed and does not converge.
     pub(super) fn is_too_slow(&self, server: NodeId) -> bool {
         self.trends.get(server.index()).is_some_and(|trend| trend.is_too_slow)
     }
