@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
 mod coverage;
+mod lost_cases;
 mod minimal;
 mod shards;
 

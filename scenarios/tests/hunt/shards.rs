@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{arguments, found, scenarios};
+use super::{arguments, cases, found, scenarios};
 use crate::common::{Output, folder, shaketable};
 
 fn shard(scenarios: &[String], runs: &str, root: &Path, more: &[&str]) {
@@ -69,4 +69,20 @@ fn missing_corrupt_and_foreign_shards_are_refused() {
     refuses(3, "the file is corrupt");
     let unseeded = shaketable(&["hunt", &scenarios[0], "--runs=1", "--shard=1/2"]);
     assert!(unseeded.code == Some(2) && unseeded.stderr.contains("--from 0"), "{}", unseeded.stderr);
+}
+
+#[test]
+fn a_shard_without_the_cases_of_its_failures_is_refused() {
+    let root = folder("hunt-shard-without-cases");
+    shard(&scenarios(&root)[1..2], "64", &root, &["--shard=1/1"]);
+    let refuses = || {
+        let output = merge(&root);
+        assert!(output.code == Some(3) && output.stderr.contains("has lost its case"), "{}", output.stderr);
+    };
+    let cases = cases(&root.join("shards/hunt-shard-1-of-1"));
+    cases.iter().for_each(|case| fs::write(case, "a note").expect("a case"));
+    refuses();
+    cases.iter().for_each(|case| fs::remove_file(case).expect("a case"));
+    fs::remove_dir_all(root.join("merged")).expect("a folder");
+    refuses();
 }

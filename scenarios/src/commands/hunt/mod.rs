@@ -34,7 +34,9 @@ use crate::scenario::load::is_compose;
 use crate::scenario::strategy::note_ignored_choices;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
-use crate::search::hunt::{Build, Earlier, Identity, Merged, State, Store, Waivers, recall, shard_folder};
+use crate::search::hunt::{
+    Build, Earlier, Identity, Merged, State, Store, Waivers, check_readable, lost_failure, recall, shard_folder,
+};
 use crate::triage::{Baseline, Collector};
 use run::{Limits, Opened, run, warn};
 
@@ -275,11 +277,19 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     let (store, earlier) = Store::open(&folder, (identity, build), args.from, || fresh(1).start)?;
     drop(reminder);
     let mut state = resume(earlier, &scenarios, output.look);
-    if args.has_waivers() {
-        state.separate_failures();
-    }
+    check_readable(&state, &store, &output.tables)?;
     heartbeat::set_status("replaying the saved cases");
-    warn(&recall(&mut state, &scenarios, &store, &output.tables));
+    let recall_into = |state: &mut State| {
+        if args.has_waivers() {
+            state.separate_failures();
+        }
+        recall_cases(state, &scenarios, &store, output)
+    };
+    if let Some(loss) = recall_into(&mut state) {
+        warn(&[format!("{loss}, so the hunt restarts from scratch")]);
+        state = State::new(&scenarios);
+        recall_into(&mut state);
+    }
     Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards: Vec::new() })
 }
 
@@ -294,7 +304,7 @@ fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<(Opene
     let identity = Identity::new(&scenarios, &search.name());
     let build = Build { scenarios: &scenarios, is_guided: search == Search::Guided };
     merged.check_scenarios(&identity)?;
-    let refusal = match &merged.mixture {
+    let mut refusal = match &merged.mixture {
         Some(why) => Some((Exit::Nondeterministic, why.clone())),
         None => merged
             .local_changes(&identity, build)
@@ -309,9 +319,21 @@ fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<(Opene
         tell(&format!("error: {why}; only the saved cases are checked again\n"));
         state = State::new(&scenarios);
     }
-    warn(&recall(&mut state, &scenarios, &store, &output.tables));
+    if let Some(loss) = recall_cases(&mut state, &scenarios, &store, output) {
+        tell(&format!("error: {loss}; copy the whole folder of each shard, or run it again\n"));
+        refusal = Some((Exit::Inconclusive, loss));
+        state = State::new(&scenarios);
+        recall_cases(&mut state, &scenarios, &store, output);
+    }
     let opened = Opened { scenarios, search, store, state, collector, executions, stopped_shards };
     Ok((opened, refusal.map(|(exit, _)| exit)))
+}
+
+/// Checks the saved cases. Returns the description of a failure that has lost its case, if any.
+fn recall_cases(state: &mut State, scenarios: &[Scenario], store: &Store, output: &Output<'_>) -> Option<String> {
+    let earlier = state.finds.clone();
+    warn(&recall(state, scenarios, store, &output.tables));
+    lost_failure(&earlier, state, store, &output.tables)
 }
 
 /// Returns the state to continue from. Runs of another build or system say nothing about this one.

@@ -27,7 +27,7 @@ fn add(folder: &Path, entry: &str) {
 }
 
 /// Returns whether a case is still as a hunt wrote it.
-fn owns(folder: &Path, name: &str) -> bool {
+pub(super) fn owns(folder: &Path, name: &str) -> bool {
     let path = folder.join(name);
     let is_regular = fs::symlink_metadata(&path).is_ok_and(|found| found.is_file());
     is_regular && fs::read_to_string(&path).is_ok_and(|text| has(folder, &entry(name, &text)))

@@ -90,6 +90,33 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
     troubles
 }
 
+/// Returns the unexpected findings that have a case, each with its file name.
+fn saved_failures(finds: &[Find]) -> impl Iterator<Item = (&Find, &str)> {
+    finds.iter().filter_map(|find| match &find.kept.evidence {
+        Evidence::Case(name) if !find.expected => Some((find, name.as_str())),
+        _ => None,
+    })
+}
+
+/// Checks the existing cases of failures, so that a typing error does not cost the hunt its runs.
+///
+/// # Errors
+/// If one cannot be read.
+pub(crate) fn check_readable(state: &State, store: &Store, tables: &Tables) -> Result<(), String> {
+    let paths = saved_failures(&state.finds).map(|(_, name)| store.folder.join(name));
+    let error = paths.filter(|path| path.exists()).find_map(|path| read(&path, tables, false).err());
+    error.map_or(Ok(()), |error| Err(error + "  = help: repair this case, or delete it to restart the hunt\n"))
+}
+
+/// Describes a failure among the `earlier` findings that [`recall`] has dropped without replaying
+/// its original case. Nothing then shows a fix, so the runs of the state must not count as a pass.
+pub(crate) fn lost_failure(earlier: &[Find], state: &State, store: &Store, tables: &Tables) -> Option<String> {
+    let is_intact = |name| ledger::owns(&store.folder, name) && read(&store.folder.join(name), tables, false).is_ok();
+    saved_failures(earlier)
+        .find(|(find, name)| state.finds.iter().all(|other| other.key() != find.key()) && !is_intact(name))
+        .map(|(find, name)| format!("the failure {} has lost its case {name}", find.signature))
+}
+
 /// Replaces a case that no longer fails by a variation that does. Another build has other timing,
 /// so one passing run does not show that its bug is gone. If the user has edited the case, the
 /// variation gets a file of its own.
@@ -164,7 +191,9 @@ fn add_known(state: &mut State, folder: &Path, find: Find) {
                 known.summary.clone_from(&find.kept.summary);
             }
             if gone || find.kept.improves_on(known) {
-                if known.evidence != find.kept.evidence {
+                // The user's file may be a scratch copy, so the hunt keeps its own.
+                let is_own = matches!(&find.kept.evidence, Evidence::Case(name) if ledger::owns(folder, name));
+                if is_own && known.evidence != find.kept.evidence {
                     remove_case(folder, &known.evidence);
                 }
                 *known = find.kept;
