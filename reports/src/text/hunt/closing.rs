@@ -46,8 +46,8 @@ pub fn hunt_closing_text(hunted: &Hunted, details: &HuntDetails, pages: &[&str],
     let mut notes = String::from_iter(remarks(hunted, details).into_iter().chain(others(hunted, details)).map(line));
     match pages {
         [] => {}
-        [page] => notes += &format!("{}      {page}\n", style.paint(Tint::Faint, "diagram")),
-        _ => notes += &format!("{}     {}/*.html\n", style.paint(Tint::Faint, "diagrams"), hunted.folder),
+        [page] => notes += &format!("{}         {page}\n", style.paint(Tint::Faint, "page")),
+        _ => notes += &format!("{}        {}/*.html\n", style.paint(Tint::Faint, "pages"), hunted.folder),
     }
     parts.extend((!notes.is_empty()).then_some(notes));
     let next = style.paint(Tint::Faint, &wrap(&next_step(hunted, details), line_width(WIDTH)).join("\n"));

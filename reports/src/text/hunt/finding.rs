@@ -135,8 +135,8 @@ fn fault_lines(faults: Vec<(String, String)>, mut omitted: usize) -> Vec<String>
 }
 
 fn block(title: (Tint, &str), headline: &str, rows: &[(&str, &str)], finding: &HuntFinding, style: Style) -> String {
-    let links = [("diagram", finding.page.as_ref()), ("replay", Some(&finding.reproduce))];
-    let column = rows.iter().map(|(label, _)| width(label)).fold("diagram".len(), usize::max);
+    let links = [("page", finding.page.as_ref()), ("reproduce", Some(&finding.reproduce))];
+    let column = rows.iter().map(|(label, _)| width(label)).fold("reproduce".len(), usize::max);
     let label = |label: &str| format!("  {}  ", style.paint(Tint::Faint, &padded(&visible(label), column)));
     let headline = style.paint(Tint::Strong, &hanging(headline, width(title.1) + 2));
     let mut text = format!("\n{}  {headline}\n", style.paint(title.0, title.1));

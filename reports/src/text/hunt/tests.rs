@@ -135,6 +135,6 @@ fn a_race_has_its_schedule_in_place_of_a_fault() {
     let details = FindingDetails { summary: Some(summary.to_owned()), ..FindingDetails::default() };
     let race = HuntFinding { protocol: "program".to_owned(), signature: "race/state".to_owned(), ..prey(false) };
     let text = finding::Synopsis::of_programs(&details).text(&race, Style::Plain);
-    let start = "\nFAILED  a row is lost\n  when      both were sent at once\n  statuses  201 and 500\n  replay";
+    let start = "\nFAILED  a row is lost\n  when       both were sent at once\n  statuses   201 and 500\n  reproduce";
     assert!(text.starts_with(start), "{text}");
 }
