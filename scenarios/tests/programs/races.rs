@@ -181,6 +181,28 @@ fn a_slow_request_is_not_mistaken_for_a_blocked_one() {
 
 #[test]
 #[ignore = "nightly"]
+fn a_pair_with_a_hold_that_is_too_short_is_neither_tolerated_nor_fixed() {
+    let application = Application::new("cut-short");
+    let project = application.call(&["pay", "slow"], "");
+    // Without a transaction around the slow write, only a hold of the payment exposes the race.
+    let set_delay = |seconds: &str| {
+        let delay = format!("time.sleep({seconds}); db('COMMIT')");
+        file(&project.0, "races.py", &include_str!("races.py").replace("time.sleep(0.6)", &delay));
+    };
+    set_delay("0.6");
+    let hunted = project.json(HUNT, 1);
+    let causes = hunted["found"][0]["causes"].as_array().expect("two pairs fail");
+    let lost = causes.iter().find(|found| found.to_string().contains("POST /slow")).expect("a finding");
+    project.expect(&["regress", "add", case_of(lost), "--name=slow"], 0);
+
+    set_delay("12");
+    assert_eq!(project.json("regress run", 3)["cases"][0]["result"], "undecided");
+    let report = project.json(&format!("{HUNT} --out=slower"), 1).to_string();
+    assert_has(&report, &["too slow for a hold", "1 failed, 2 inconclusive"]);
+}
+
+#[test]
+#[ignore = "nightly"]
 fn a_mutex_whose_timeout_is_shorter_than_the_hold_is_no_race() {
     let application = Application::new("timeout");
     let race = "race = { first = 'POST /impatient', second = 'POST /impatient', hold = 'UPDATE wallets' }";

@@ -116,8 +116,10 @@ pub enum Overlap {
     Queued,
     /// The same, but it has failed while it waited. That shows the length of the hold, not a race.
     TimedOut,
-    /// The statement to hold was not sent, or could not be held until the other request was due.
+    /// The statement to hold was not sent.
     Missed,
+    /// The hold has ended before the other request was due at the database.
+    CutShort,
 }
 
 /// A trial: two requests whose executions were made to overlap.
@@ -146,6 +148,8 @@ pub enum Verdict {
     Serializable(Pass),
     /// The same, with [`Overlap::Missed`].
     Missed,
+    /// The same, with [`Overlap::CutShort`]. No other trial of the pair tests this interleaving.
+    CutShort,
     /// The same, with [`Overlap::Queued`].
     Queued,
     /// The same, but no serial order changes a compared table, so any interleaving would pass.
@@ -170,11 +174,17 @@ pub enum Verdict {
 }
 
 impl Verdict {
+    /// Returns whether a serial order has the same successes and the same state.
+    fn is_serial(&self) -> bool {
+        use Verdict::{CutShort, Missed, Queued, Serializable, Unchanged};
+        matches!(self, Serializable(_) | Missed | CutShort | Queued | Unchanged)
+    }
+
     /// Returns whether a race may remain in spite of this result, which then shows no fix. That
     /// includes a comparison that has left out one of the `tables` of the two requests.
     fn is_unclear(&self, masks: &Masks, tables: &[&str]) -> bool {
         let mut busy = masks.busy.iter().filter_map(|name| name.rsplit('.').next());
-        matches!(self, Verdict::Accepted | Verdict::RefusedWithWrites(_) | Verdict::Undecided)
+        matches!(self, Verdict::Accepted | Verdict::RefusedWithWrites(_) | Verdict::CutShort | Verdict::Undecided)
             || busy.any(|busy| tables.iter().any(|table| busy.eq_ignore_ascii_case(table)))
     }
 }
@@ -248,7 +258,7 @@ impl<'a> Specification<'a> {
         for (first, variant) in orders.clone().flat_map(|first| [(first, Variant::Same), (first, Variant::Later)]) {
             self.add(first, variant)?;
             let verdict = self.compare(trial);
-            if matches!(verdict, Verdict::Serializable(_) | Verdict::Missed | Verdict::Queued | Verdict::Unchanged) {
+            if verdict.is_serial() {
                 self.explain_masks()?;
                 return Ok(verdict);
             }
@@ -378,6 +388,7 @@ impl<'a> Specification<'a> {
             Some(pass) => Verdict::Serializable(pass),
             None if check_passed && !check_followed => Verdict::Unchanged,
             None if check_passed && self.race.overlap == Overlap::Missed => Verdict::Missed,
+            None if check_passed && self.race.overlap == Overlap::CutShort => Verdict::CutShort,
             None if check_passed => Verdict::Queued,
             None if successes(trial) == [true; 2] => Verdict::Accepted,
             None if equal.iter().any(|state| successes(state) == successes(trial)) => Verdict::Refused,

@@ -28,7 +28,7 @@ impl TrialResult {
             Verdict::Dependent => Observation::Inapplicable,
             Verdict::Refused | Verdict::RefusedWithWrites(_) | Verdict::Accepted => Observation::Saved,
             Verdict::WrongState(_) | Verdict::NewError => Observation::Failed,
-            Verdict::Undecided => Observation::Undecided,
+            Verdict::CutShort | Verdict::Undecided => Observation::Undecided,
         };
         TrialResult {
             observation,
@@ -75,6 +75,7 @@ mod tests {
             (Verdict::RefusedWithWrites(["orders".to_owned()].into()), true, Unclear),
             (Verdict::Accepted, true, Unclear),
             (Verdict::Undecided, false, Unclear),
+            (Verdict::CutShort, false, Unclear),
             (Verdict::Queued, false, Passed(PASS)),
             (Verdict::Unchanged, false, Ineffective),
             (Verdict::Missed, false, Ineffective),

@@ -74,6 +74,7 @@ fn a_lost_update_needs_all_controls_and_a_pass_needs_two() {
     assert_eq!(judge(&paid([200, 200], 7), wallet), (Verdict::WrongState(difference), 6));
     assert_eq!(judge(&paid([200, 200], 4), wallet), (Verdict::Serializable(PASS), 2));
     assert_eq!(judge(&Race { overlap: Overlap::Missed, ..paid([200, 200], 4) }, wallet).0, Verdict::Missed);
+    assert_eq!(judge(&Race { overlap: Overlap::CutShort, ..paid([200, 200], 4) }, wallet), (Verdict::CutShort, 2));
 }
 
 #[test]

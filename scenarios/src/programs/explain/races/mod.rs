@@ -153,7 +153,7 @@ pub(super) fn judge(
             outcome.run.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
             outcome.diagnosis.cause = Some(printable(&trial.pair.to_string()));
         }
-        Verdict::Missed if own.has_held => {
+        Verdict::CutShort => {
             let reason = printable(&format!("{}, because a request is too slow for a hold", trial.pair));
             run.remark(RemarkClass::Gap, Remark::QUEUED_REQUESTS, &reason, "send requests that take less than 3 s");
         }

@@ -367,7 +367,7 @@ impl Driver {
             && !self.gate.log.iter().any(Logged::is_error);
         let overlap = match self.gate.phase {
             Phase::Before if has_hold => Overlap::Missed,
-            _ if self.is_cut_short => Overlap::Missed,
+            _ if self.is_cut_short => Overlap::CutShort,
             _ if self.gate.has_overlap(self.script.database.server) => Overlap::Together,
             _ if self.has_timed_out || is_stalled => Overlap::TimedOut,
             _ if self.has_overtaken => Overlap::Together,
