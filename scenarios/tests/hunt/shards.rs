@@ -80,6 +80,12 @@ fn a_shard_without_the_cases_of_its_failures_is_refused() {
         assert!(output.code == Some(3) && output.stderr.contains("has lost its case"), "{}", output.stderr);
     };
     let cases = cases(&root.join("shards/hunt-shard-1-of-1"));
+    for case in &cases {
+        let text = fs::read_to_string(case).expect("a case");
+        fs::write(case, text.replace("\"synod/vote-not-durable\"", "\"synod\"")).expect("a case");
+    }
+    refuses();
+    fs::remove_dir_all(root.join("merged")).expect("a folder");
     cases.iter().for_each(|case| fs::write(case, "a note").expect("a case"));
     refuses();
     cases.iter().for_each(|case| fs::remove_file(case).expect("a case"));

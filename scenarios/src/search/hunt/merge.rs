@@ -17,6 +17,7 @@ use super::scheduling::TURN;
 use super::state::{Doubt, Evidence, Find, Lane, State};
 use super::store::{Earlier, FILE, Identity, Record, Store, parse};
 use crate::input;
+use crate::output::atomic_file::write_anew;
 use crate::sweep::shards::{Probe, Refusal, Shard, none_missing};
 
 const FOLDER_PREFIX: &str = "hunt-shard-";
@@ -221,11 +222,13 @@ impl Merged {
     }
 }
 
-/// Returns the name of the copy.
+/// Returns the name of the copy. An edited case stays the user's, because it shows no fix if it passes.
 fn copy_case(source: &Path, target: &Path) -> Result<String, String> {
     let cannot = |error| format!("error: cannot copy {}: {error}\n", source.display());
     let text = fs::read_to_string(source).map_err(cannot)?;
-    let (copy, _) = ledger::write(target, &input::stem(source), &text).map_err(cannot)?;
+    let is_own = source.parent().is_some_and(|folder| ledger::owns(folder, &file_name(source)));
+    let write = if is_own { ledger::write } else { write_anew };
+    let (copy, _) = write(target, &input::stem(source), &text).map_err(cannot)?;
     Ok(file_name(&copy))
 }
 
