@@ -10,8 +10,8 @@ use crate::node::{Cluster, Command, Role};
 use crate::run::{NeverStruck, Obstacle};
 use crate::sort::CompactSort;
 
-const CHANGE_REMEDY: &str =
-    "keep the recipient and the new members healthy until the change completes, or repeat the request with `every`";
+const CHANGE_REMEDY: &str = "keep the recipient and the new members healthy, let them replicate faster than the clients \
+    write, or repeat the request with `every`";
 
 /// A command that a fault has issued.
 #[derive(Clone)]
@@ -33,6 +33,8 @@ pub(super) struct IssuedCommand {
     is_redundant: bool,
     /// Whether the roles of the nodes matched it when it arrived.
     was_met: bool,
+    /// Whether the members were those that it requested, at the next request or at the end.
+    is_complete: bool,
 }
 
 impl Core<'_> {
@@ -48,6 +50,7 @@ impl Core<'_> {
             overlaps: false,
             is_redundant: false,
             was_met: false,
+            is_complete: false,
         });
         nodes.iter().for_each(|&node| self.push(self.now, Event::Command { node, command: index }));
     }
@@ -99,11 +102,36 @@ impl Core<'_> {
         let previous = self.accepted_reconfigurations().rfind(|(other, _)| *other < index);
         let overlaps = views.in_progress().is_some() || previous.is_some_and(has_recent);
         let is_same = NodeId::all(self.plan.nodes).all(|node| views.all_include(node) == wanted.contains(&node));
+        // A request for the present voters still removes the learners of an aborted change.
+        let is_same = is_same && self.machines.iter().all(|machine| machine.observation.role != Role::Learner);
         let leads = self.machines[recipient.index()].observation.role == Role::Leader;
+        if let Some((previous, _)) = previous {
+            self.note_completion(previous);
+        }
         self.commands[index].was_met = self.roles_match(wanted);
         let issued = &mut self.commands[index];
         (issued.overlaps, issued.is_redundant) = (overlaps, self.traits.is_built_in && is_same && leads && !overlaps);
         self.reconfigured = true;
+    }
+
+    /// Marks a request as complete if the members are now those that it names.
+    fn note_completion(&mut self, index: usize) {
+        let Command::Reconfigure(wanted) = &self.commands[index].command else { return };
+        let is_left_out = |node: &NodeId| {
+            self.machines
+                .get(node.index())
+                .is_some_and(|it| matches!(it.observation.role, Role::Learner | Role::Outsider))
+        };
+        let views = self.membership_views();
+        let remains = |node: &NodeId| views.includes(*node) && !wanted.contains(node);
+        let is_complete = !wanted.iter().any(is_left_out) && !self.replicas().iter().any(remains);
+        self.commands[index].is_complete |= is_complete;
+    }
+
+    /// Returns whether some fault has begun membership changes, but completed none.
+    fn has_unfinished_change(&self) -> bool {
+        let begun = || self.commands.iter().filter(|issued| issued.has_changed_members);
+        begun().any(|issued| !begun().any(|other| other.planned == issued.planned && other.is_complete))
     }
 
     /// Returns whether exactly the `wanted` nodes among the running ones act as members.
@@ -124,14 +152,12 @@ impl Core<'_> {
         self.recovery.rule.iter_mut().for_each(|rule| rule.advance(Party::Change, self.now));
     }
 
-    /// Returns the injected faults whose request has changed no member. Adds a remark if the last
-    /// one has changed only some. A custom protocol may not report its members at all, and a node
+    /// Returns the injected faults whose request has changed no member. Adds a remark if a
+    /// fault has changed only some. A custom protocol may not report its members at all, and a node
     /// with several groups reports only the first.
     pub(super) fn lost_reconfigurations(&mut self) -> Vec<usize> {
-        let last = self.accepted_reconfigurations().next_back().map(|(_, issued)| issued);
-        let Some(IssuedCommand {
-            command: Command::Reconfigure(wanted), has_changed_members, was_met, injected, ..
-        }) = last
+        let Some((last, IssuedCommand { command: Command::Reconfigure(wanted), was_met, injected, .. })) =
+            self.accepted_reconfigurations().next_back()
         else {
             return Vec::new();
         };
@@ -143,15 +169,9 @@ impl Core<'_> {
             && self.views_of(Cluster { keys: 1, ..self.cluster() }, &|_| true).in_progress().is_none();
         let is_met = self.coverage.reconfigurations > 0 && is_settled && !was_met && self.roles_match(wanted);
         let met = is_met.then_some(*injected);
-        let is_left_out = |node: &NodeId| {
-            self.machines
-                .get(node.index())
-                .is_some_and(|it| matches!(it.observation.role, Role::Learner | Role::Outsider))
-        };
-        let views = self.membership_views();
-        let remains = |node: &NodeId| views.includes(*node) && !wanted.contains(node);
-        if *has_changed_members && (wanted.iter().any(is_left_out) || self.replicas().iter().any(remains)) {
-            let reason = "the end of the last membership change, because the members differ from those requested";
+        self.note_completion(last);
+        if self.has_unfinished_change() {
+            let reason = "the end of a membership change, because the members differ from those requested";
             Remark::new(RemarkClass::Gap, Remark::UNFINISHED_CHANGE, reason, CHANGE_REMEDY).add_to(&mut self.coverage);
         }
         let has_worked = |issued: &IssuedCommand| issued.has_changed_members || met == Some(issued.injected);
