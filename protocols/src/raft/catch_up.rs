@@ -5,8 +5,9 @@
 //! change, the leader therefore accepts a lag of an election timeout, and retains its log. Doing so
 //! from the start would change the runs of saved cases.
 //!
-//! A server that replicates hardly faster than the clients write may never catch up, so the
-//! leader aborts a change that needs it.
+//! Such a lag must be due to distance alone. A server that lacks more entries than fit into its
+//! window is *saturated*, and would delay every write until it has received them. If it replicates
+//! hardly faster than the clients write, it may never catch up, so the leader aborts the change.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::time::Span;
@@ -15,12 +16,21 @@ use super::config::Config;
 use super::progress::Progress;
 use super::types::LogIndex;
 
-/// The number of election timeouts after which a change is overdue, and over which a server's
-/// speed is measured.
+/// The number of [periods](period) after which a change is overdue, and over which a server's speed
+/// is measured.
 const PATIENCE: u64 = 4;
 
-/// Keeps the time until a change is overdue well below the default recovery bound.
-const MAX_WAIT: Span = Span::secs(10);
+/// Keeps the time until a change ends well below the default recovery bound.
+const MAX_PERIOD: Span = Span::millis(2_500);
+
+fn period(config: &Config) -> Span {
+    config.election_timeout.1.min(MAX_PERIOD)
+}
+
+/// Returns the largest lag of a server that is not saturated: a full window, and the next batch.
+fn capacity(config: &Config) -> u64 {
+    ((config.window + 1) * config.batch) as u64
+}
 
 /// A leader's measurements of the lag of its followers.
 #[derive(Clone, Debug)]
@@ -34,20 +44,26 @@ pub(super) struct CatchUp {
     trends: Vec<Trend>,
 }
 
-/// The speed of one server, sampled once per election timeout.
+/// The speed of one server, sampled once per [`period`].
 #[derive(Clone, Copy, Debug, Default)]
 struct Trend {
     matched: u64,
     /// The server's last entry and the leader's at the start of the measurement.
     start: (u64, u64),
     samples: u64,
+    /// The number of periods since the server has advanced.
+    idle: u64,
     is_too_slow: bool,
 }
 
 impl Trend {
-    /// A measurement needs a server that advances throughout, with a lag beyond the `capacity` of
-    /// its window. A silent or merely distant server may recover when a fault ends.
-    fn sample(&mut self, matched: u64, last: u64, capacity: u64) {
+    /// A measurement needs a server that lags by more than its `capacity`, and advances at least
+    /// once in `timeout` periods. A silent or merely distant server may recover when a fault ends.
+    fn sample(&mut self, matched: u64, last: u64, capacity: u64, timeout: u64) {
+        self.idle = if matched > self.matched { 0 } else { self.idle + 1 };
+        if (1..timeout).contains(&self.idle) {
+            return;
+        }
         let lags = |(matched, last): (u64, u64)| matched + capacity < last;
         let is_saturated = matched > self.matched && lags(self.start) && lags((matched, last));
         self.matched = matched;
@@ -86,21 +102,24 @@ impl CatchUp {
         if is_due(config.election_timeout.0) {
             self.tails = (self.tails.1, last);
         }
-        if is_due(config.election_timeout.1) {
+        if is_due(period(config)) {
+            let timeout = config.election_timeout.1.as_nanos().div_ceil(period(config).as_nanos());
             self.trends.resize(peers.len(), Trend::default());
             for (trend, peer) in self.trends.iter_mut().zip(peers) {
-                trend.sample(peer.matched.get(), last.get(), (config.window * config.batch) as u64);
+                trend.sample(peer.matched.get(), last.get(), capacity(config), timeout);
             }
         }
     }
 
     pub(super) fn is_overdue(&self, config: &Config) -> bool {
-        self.change_age > config.election_timeout.1.times(PATIENCE).min(MAX_WAIT)
+        self.change_age > period(config).times(PATIENCE)
     }
 
-    /// Returns whether a server has everything that was in the log two samples ago.
-    pub(super) fn keeps_up(&self, peer: &Progress) -> bool {
-        peer.matched >= self.tails.0
+    /// Returns whether a server has everything that was in the log two samples ago. A snapshot can
+    /// bring even a saturated one within an election timeout.
+    pub(super) fn keeps_up(&self, peer: &Progress, commit: LogIndex, config: &Config) -> bool {
+        let is_saturated = peer.matched.get() + capacity(config) < commit.get();
+        peer.matched >= self.tails.0 && !(is_saturated && self.is_overdue(config))
     }
 
     /// Returns whether a server has replicated at its full speed and does not converge.
@@ -118,8 +137,8 @@ mod tests {
         // The log starts with 200 entries, and grows by 10 in each sample.
         let is_too_slow = |matched: fn(u64) -> u64, capacity| {
             let mut trend = Trend::default();
-            (0..3 * PATIENCE).any(|time| {
-                trend.sample(matched(time), 200 + 10 * time, capacity);
+            (0..4 * PATIENCE).any(|time| {
+                trend.sample(matched(time), 200 + 10 * time, capacity, 2);
                 trend.is_too_slow
             })
         };
@@ -127,6 +146,8 @@ mod tests {
         assert!(!is_too_slow(|time| 10 * time, 200), "it is only distant");
         assert!(is_too_slow(|time| 13 * time, 1));
         assert!(!is_too_slow(|time| 14 * time, 1), "it is catching up");
+        assert!(is_too_slow(|time| time / 2, 1), "its round trip takes two periods");
+        assert!(!is_too_slow(|time| time / 3, 1), "it is silent for an election timeout");
         assert!(!is_too_slow(|time| time.min(PATIENCE - 1), 1), "it has stopped");
     }
 }
