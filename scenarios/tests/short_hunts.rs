@@ -6,7 +6,7 @@ use crate::common::{file, one_screen};
 use crate::quick::project;
 
 fn replayed_case(report: &str) -> &Path {
-    let line = report.lines().rfind(|line| line.starts_with("  replay")).expect("a command");
+    let line = report.lines().rfind(|line| line.starts_with("  reproduce")).expect("a command");
     Path::new(line.rsplit(' ').next().expect("a path"))
 }
 

@@ -222,7 +222,7 @@ impl Merged {
     }
 }
 
-/// Returns the name of the copy. An edited case stays the user's, because it shows no fix if it passes.
+/// Returns the name of the copy. An edited case stays the user's, because its pass shows no fix.
 fn copy_case(source: &Path, target: &Path) -> Result<String, String> {
     let cannot = |error| format!("error: cannot copy {}: {error}\n", source.display());
     let text = fs::read_to_string(source).map_err(cannot)?;
