@@ -144,10 +144,12 @@ fn a_hunt_deletes_only_the_cases_that_it_wrote() {
         let project = project("deletion", &late, "echo LOST");
         project.expect(writer, 1);
         file(&project.0, "app.toml", &format!("{SCENARIO}{TERMINATE}"));
-        project.expect(&run[..3], 1);
-        shell(&project, &format!("cd cases; {edit}; rm -f hunt.json; mv ../shaketable-out/*.toml shorter.toml"));
-        let notes = file(&project.0, "cases/shorter.html", "my notes");
-        assert_has(&project.expect(&hunt, 1), "replay cases/shorter.toml");
+        // Only a case that a hunt has written can supersede another.
+        project.expect(&["hunt", "app.toml", "--strategy=file", "--from=1", "--runs=1", "--out=shorter"], 1);
+        shell(&project, "mv shorter/*.toml cases; cat shorter/hunt.cases >>cases/hunt.cases");
+        shell(&project, &format!("cd cases; {edit}; rm -f hunt.json"));
+        let notes = file(&project.0, "cases/app-log-lost-1.html", "my notes");
+        assert_has(&project.expect(&hunt, 1), "replay cases/app-log-lost-1.toml");
         let exists = |name: &&str| project.0.join("cases").join(name).exists();
         assert_eq!(["app-log-lost-0.toml", "BUG-123.toml"].iter().any(exists), is_kept, "{writer:?}, {edit}");
         assert_eq!(fs::read_to_string(notes).expect("a file"), "my notes");
