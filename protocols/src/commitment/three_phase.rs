@@ -22,7 +22,7 @@ protocol! {
     config: |args, plan| Config::from_args(args),
     misfits: unservable(args, plan).into_iter().chain(untimely(args, plan)),
     guarantees: [
-        fixed(&["survivors"]), syncs_at_boot(), connected_clients(), rechecks_after_heal(),
+        fixed(&["survivors"]), syncs_at_boot(), connected_clients(),
         guarantee_if(Guarantee::Recovery, hunt::LOST_COORDINATOR, hunt::lost_coordinator),
         modes(hunt::THREE_PHASE),
     ],

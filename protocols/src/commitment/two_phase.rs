@@ -20,7 +20,7 @@ protocol! {
     config: |args, plan| Config::from_args(args),
     misfits: unservable(args, plan),
     guarantees: [
-        fixed(&["survivors"]), syncs_at_boot(), connected_clients(), rechecks_after_heal(),
+        fixed(&["survivors"]), syncs_at_boot(), connected_clients(),
         modes(hunt::TWO_PHASE),
     ],
 }

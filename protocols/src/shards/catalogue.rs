@@ -40,7 +40,6 @@ protocol! {
     guarantees: [
         guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
         extra_faults(&[ExtraFault::LostDisks]),
-        rechecks_after_heal(),
     ],
 }
 

@@ -15,21 +15,11 @@ use crate::param::{Value, suggest};
 use crate::plan::guarantee::{CONVERGENCE, LEVELS};
 
 impl<N: Node<Service: Service>> Protocol<N> {
-    /// Declares what all built-in protocols do: they report every membership change. By default,
-    /// they reserve the time that their invariants need after the heal, so a violation is final.
+    /// Declares what all built-in protocols do: they report every membership change.
     #[doc(hidden)]
     #[must_use]
     pub fn built_in(mut self) -> Self {
         self.recipe.hooks.is_built_in = true;
-        self
-    }
-
-    /// Declares that a built-in protocol reserves no time for its invariants after the heal. A
-    /// failed check is then repeated until the recovery bound, as for any other protocol.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn rechecks_after_heal(mut self) -> Self {
-        self.recipe.hooks.rechecks_after_heal = true;
         self
     }
 

@@ -203,7 +203,6 @@ impl<C: Consensus> Replica<C> {
 
     /// Makes everything that was stored so far durable.
     pub async fn sync(&self) {
-        self.state.borrow_mut().last += 1; // The digests of saved cases depend on this numbering.
         let events = self.io.update(|progress| progress.events.len());
         self.io.sync().await;
         self.report(LogEvent::Synced(events));

@@ -135,9 +135,8 @@ impl Core<'_> {
     pub(super) fn run(&mut self, mut trace: Option<TextSink<'_>>) {
         self.recorder = trace.is_some().then(|| Box::new(Recorder::new(self.hosting().map(|_| self.plan.nodes))));
         self.inspects_messages |= trace.is_some();
-        let mut withheld = Vec::new();
         let mut step = |core: &mut Core<'_>| match &mut trace {
-            Some(sink) => core.traced_step(sink, &mut withheld),
+            Some(sink) => core.traced_step(sink),
             None => core.step(),
         };
         if let Some(Fork { events, seed }) = self.plan.fork {

@@ -59,7 +59,6 @@ pub(super) struct Traits {
     pub(super) connected: bool,
     pub(super) copyable: bool,
     pub(super) is_built_in: bool,
-    pub(super) rechecks_after_heal: bool,
     pub(super) limits_membership_changes: bool,
     pub(super) several_logs: bool,
     pub(super) converges: bool,

@@ -61,8 +61,6 @@ pub(super) trait Operations {
     fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> (usize, bool);
     /// Makes the next operation a read, or a write. Returns whether the workload allows that.
     fn repeat(&mut self, id: OpId, is_read: bool, now: Instant, rng: &mut Stream) -> bool;
-    /// Returns the history to an earlier length, with these operations pending at these nodes.
-    fn truncate(&mut self, len: usize, pending: &[(usize, NodeId)]);
     fn has_commands(&self) -> bool;
     fn protects_commands_from(&self, fault: &str) -> bool;
     /// Returns the next step of the test commands. If it is a start, that is the next operation.
@@ -236,15 +234,6 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
         }
         self.final_read.take_if(|_| self.repeated.is_some());
         self.repeated.is_some()
-    }
-
-    #[cold]
-    fn truncate(&mut self, len: usize, pending: &[(usize, NodeId)]) {
-        self.values.history.truncate(len);
-        for &(index, node) in pending {
-            let operation = &mut self.values.history[index];
-            (operation.node, operation.outcome) = (node, Outcome::Unknown);
-        }
     }
 
     #[cold]

@@ -35,8 +35,8 @@ impl Probe {
 
 impl Core<'_> {
     /// Takes a step and writes its line. The line of an event that panics is written too, before
-    /// the panic passes through. The lines of events that the result may omit are `withheld`.
-    pub(super) fn traced_step(&mut self, sink: &mut TextSink<'_>, withheld: &mut Vec<String>) -> bool {
+    /// the panic passes through.
+    pub(super) fn traced_step(&mut self, sink: &mut TextSink<'_>) -> bool {
         let before = self.coverage.events;
         if let Some(breakpoint) = PROBE.get().and_then(|probe| (probe.before_event)(before + 1)) {
             self.nodes().expose(before + 1, breakpoint);
@@ -48,15 +48,8 @@ impl Core<'_> {
         {
             self.trace_panic(payload.as_ref());
         }
-        let is_provisional = self.is_provisional() && matches!(running, Ok(true));
-        if self.coverage.events < before {
-            withheld.clear(); // The result is that of the planned end.
-        } else if !is_provisional {
-            withheld.drain(..).for_each(|line| sink(&line));
-        }
         if let Some(recorder) = &mut self.recorder {
-            let mut write = |line: &str| if is_provisional { withheld.push(line.to_owned()) } else { sink(line) };
-            recorder.flush(&mut (&mut write as TextSink<'_>));
+            recorder.flush(sink);
         }
         running.unwrap_or_else(|payload| panic::resume_unwind(payload))
     }

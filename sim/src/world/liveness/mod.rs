@@ -4,7 +4,6 @@
 //! - `healing` ends the faults.
 //! - `rule` bounds every wait from then on, and `recovery` applies it to the cluster.
 //! - `overtime` continues the run until its waits have ended, with the requests of `repetition`.
-//!   `planned_end` omits an uneventful overtime from the results.
 //! - `stability` requires the cluster to keep its leader, and `snapshot_loop` its followers to keep
 //!   up.
 //! - `convergence` compares the replicas at the end of the run.
@@ -18,7 +17,6 @@ mod deadlock;
 mod healing;
 mod health;
 mod overtime;
-mod planned_end;
 mod progress;
 mod reachability;
 mod recovery;

@@ -3,12 +3,10 @@
 //! In *overtime*, the load continues until the open waits have ended. Conditions that only a check
 //! can observe, such as convergence, get further *rounds*, each of which ends with that check.
 //!
-//! The first such check is `within` after the heal, or else at `duration`. Most built-in protocols
-//! lengthen the run if their invariants need more time. For other systems, a failed check is
+//! The first such check is `within` after the heal, or else at `duration`. A failed check is
 //! repeated at doubling intervals until the bound. A service counts as ready only from its next
 //! health check, which follows within a second, or a sixteenth of a long wait.
 
-use super::planned_end::PlannedEnd;
 use super::rule::{Party, Rule};
 use crate::evidence::{EvidenceCounter, Remark, RemarkClass};
 use crate::plan::Plan;
@@ -50,9 +48,8 @@ pub(in crate::world) struct Recovery {
     /// The final value of [`Rule::is_unobserved`].
     is_unobserved: bool,
     pub(super) overtime: Overtime,
-    pub(super) planned_end: Option<Box<PlannedEnd>>,
-    /// Whether the time after the planned end is part of the result.
-    pub(super) is_extended: bool,
+    /// Whether the run has needed more time than its requests in flight may take.
+    is_extended: bool,
     /// When hosted clients start their final reads.
     pub(in crate::world) reads_start: Instant,
     /// The start of the read-back that is in progress.
@@ -87,13 +84,7 @@ impl Core<'_> {
     }
 
     pub(in crate::world) fn schedule_first_deadline(&mut self, planned: Instant) {
-        let is_hosted = self.hosted.is_some();
-        let deadline = if is_hosted && self.recovery.is_lenient { self.end } else { planned };
-        self.schedule_deadline(deadline);
-        if deadline < self.end && is_hosted && self.plan.extend_to().is_some() {
-            // The digests of saved cases include this event.
-            self.queue.push(Due { at: self.end, rank: Rank::DEADLINE }, Event::Deadline);
-        }
+        self.schedule_deadline(if self.hosted.is_some() && self.recovery.is_lenient { self.end } else { planned });
     }
 
     fn schedule_deadline(&mut self, at: Instant) {
@@ -137,7 +128,7 @@ impl Core<'_> {
         recovered.retain(|node| !waiting.contains(&Party::Node(*node)));
         let includes_all = !self.checks_liveness();
         self.check_protocol_after_heal(&|node| includes_all || recovered.contains(&node));
-        if self.recovery.is_lenient && self.traits.rechecks_after_heal {
+        if self.recovery.is_lenient {
             self.recovery.unmet = self.verdict.take();
         }
     }
@@ -174,9 +165,6 @@ impl Core<'_> {
         }
         let continues = horizon < self.end || self.wait_for_recovery() || self.wait_for_programs();
         self.set_end(self.end);
-        if !continues && self.recovery.verdict == Some(Verdict::Pass) && !self.is_in_overtime() {
-            self.return_to_planned_end();
-        }
         continues
     }
 
@@ -188,12 +176,12 @@ impl Core<'_> {
         if let Overtime::Since(start) = self.recovery.overtime {
             if self.continue_overtime(start) {
                 return true;
-            } else if !self.recovery.is_extended {
-                return self.decide(Verdict::Pass);
             } else if self.recovery.is_postponed || self.final_reads_start().is_some() {
                 // The cluster has only just recovered, so it gets the planned time once more.
                 return self.start_round(self.end + heal.within, false);
             }
+        } else if self.defers_final_checks(heal.at) && self.start_overtime() {
+            return true;
         }
         self.verdict = self.recovery.unmet.take();
         self.report_checking();
@@ -208,11 +196,17 @@ impl Core<'_> {
             }
             Verdict::AssumptionExceeded(_) => false,
         };
-        if is_open && (self.wait_for_final_reads(heal.at) || self.start_overtime(&verdict)) {
+        if is_open && (self.wait_for_final_reads(heal.at) || self.start_overtime()) {
             self.diagnosis.abort = None;
             return true;
         }
         self.decide(verdict)
+    }
+
+    /// Returns whether the overtime precedes the final checks. Under load, nearly every run of a
+    /// protocol ends with requests in flight, and checking its history twice would be expensive.
+    fn defers_final_checks(&self, healed_at: Instant) -> bool {
+        self.hosted.is_none() && self.has_load() && self.recovery.unmet.is_none() && self.stalled(healed_at).is_empty()
     }
 
     /// Stores the verdict of the final checks. Returns `false`, because the end does not move.
@@ -223,7 +217,7 @@ impl Core<'_> {
     }
 
     /// Starts the overtime if a wait is open. Returns whether it has.
-    fn start_overtime(&mut self, verdict: &Verdict) -> bool {
+    fn start_overtime(&mut self) -> bool {
         if self.recovery.overtime != Overtime::NotStarted {
             return false;
         }
@@ -234,13 +228,7 @@ impl Core<'_> {
         if !rule.has_owed_waits() && !self.recovery.is_postponed {
             return false;
         }
-        self.save_planned_end();
-        // In these cases even a short overtime can change the result.
-        if *verdict != Verdict::Pass
-            || self.recovery.is_postponed
-            || self.coverage.ops_after_heal == 0
-            || self.plan.has_bounds()
-        {
+        if self.recovery.is_postponed {
             self.count_extension();
         }
         (self.recovery.overtime, self.now) = (Overtime::Since(self.end), self.end);
@@ -257,16 +245,16 @@ impl Core<'_> {
         self.now = self.end;
         let is_owed = |core: &Self| core.recovery.rule.as_ref().is_some_and(Rule::has_owed_waits);
         let elapsed = self.now.since(start);
-        let is_reported = self.recovery.is_extended || elapsed >= self.plan.clients.timeout;
+        let is_long = self.recovery.is_extended || elapsed >= self.plan.clients.timeout;
         // Exemptions are expensive to compute, and most waits end before they matter.
-        if is_reported && is_owed(self) {
+        if is_long && is_owed(self) {
             self.release_waits();
         }
         if !is_owed(self) {
             self.recovery.overtime = Overtime::Ended(self.now);
             return false;
         }
-        if is_reported && !self.recovery.is_extended {
+        if is_long && !self.recovery.is_extended {
             self.count_extension();
         }
         self.wake_waiting_clients();

@@ -188,7 +188,6 @@ impl<N: Node> Nodes for Typed<'_, N> {
             connected: N::CONNECTED,
             copyable: N::COPYABLE,
             is_built_in: self.hooks.is_built_in,
-            rechecks_after_heal: self.hooks.rechecks_after_heal || !self.hooks.is_built_in,
             limits_membership_changes: self.hooks.limits_membership_changes,
             several_logs: N::has_several_logs(self.config),
             syncs_at_boot: self.hooks.syncs_at_boot,
