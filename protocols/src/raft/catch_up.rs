@@ -1,9 +1,7 @@
 //! Decides whether servers keep up with the log, as a membership change requires (thesis §4.2.1).
 //!
-//! A change first waits for servers to be within two heartbeats of the log. Under a steady load, a
-//! distant server never is, nor is one that gets all its updates from snapshots. For an *overdue*
-//! change, the leader therefore accepts a lag of an election timeout, and retains its log. Doing so
-//! from the start would change the runs of saved cases.
+//! Under a steady load, a distant server never has the whole log, so the leader accepts a lag of an
+//! election timeout.
 //!
 //! Such a lag must be due to distance alone. A server that lacks more entries than fit into its
 //! window is *saturated*, and would delay every write until it has received them. If it replicates
@@ -16,8 +14,7 @@ use super::config::Config;
 use super::progress::Progress;
 use super::types::LogIndex;
 
-/// The number of [periods](period) after which a change is overdue, and over which a server's speed
-/// is measured.
+/// The number of [periods](period) over which a server's speed is measured.
 const PATIENCE: u64 = 4;
 
 /// Keeps the time until a change ends well below the default recovery bound.
@@ -35,12 +32,13 @@ fn capacity(config: &Config) -> u64 {
 /// A leader's measurements of the lag of its followers.
 #[derive(Clone, Debug)]
 pub(super) struct CatchUp {
-    /// The end of the log at the last two samples. These are a heartbeat apart, or an election
-    /// timeout during an overdue change.
+    /// The end of the log at the last two samples, which are an election timeout apart.
     tails: (LogIndex, LogIndex),
-    /// How long the membership change has been in progress, in whole heartbeats.
-    change_age: Span,
-    /// By server. Empty unless the change is overdue.
+    /// How long the server has led, in whole heartbeats.
+    age: Span,
+    /// Whether a membership change was in progress at the last heartbeat.
+    is_changing: bool,
+    /// By server. Empty unless a membership change is in progress.
     trends: Vec<Trend>,
 }
 
@@ -85,24 +83,21 @@ fn converges(replicated: u64, written: u64) -> bool {
 
 impl CatchUp {
     pub(super) fn new(first: LogIndex) -> CatchUp {
-        CatchUp { tails: (first, first), change_age: Span::ZERO, trends: Vec::new() }
+        CatchUp { tails: (first, first), age: Span::ZERO, is_changing: false, trends: Vec::new() }
     }
 
     /// Takes the samples that are due. `last` is the end of the log.
     #[inline]
     pub(super) fn on_heartbeat(&mut self, is_changing: bool, last: LogIndex, peers: &[Progress], config: &Config) {
-        self.change_age = if is_changing { self.change_age + config.heartbeat } else { Span::ZERO };
-        if !self.is_overdue(config) {
-            self.tails = (self.tails.1, last);
-            self.trends.clear();
-            return;
-        }
-        let (age, heartbeat) = (self.change_age.as_nanos(), config.heartbeat.as_nanos());
+        (self.age, self.is_changing) = (self.age + config.heartbeat, is_changing);
+        let (age, heartbeat) = (self.age.as_nanos(), config.heartbeat.as_nanos());
         let is_due = |period: Span| age % period.as_nanos().max(heartbeat) < heartbeat;
         if is_due(config.election_timeout.0) {
             self.tails = (self.tails.1, last);
         }
-        if is_due(period(config)) {
+        if !is_changing {
+            self.trends.clear();
+        } else if is_due(period(config)) {
             let timeout = config.election_timeout.1.as_nanos().div_ceil(period(config).as_nanos());
             self.trends.resize(peers.len(), Trend::default());
             for (trend, peer) in self.trends.iter_mut().zip(peers) {
@@ -111,15 +106,15 @@ impl CatchUp {
         }
     }
 
-    pub(super) fn is_overdue(&self, config: &Config) -> bool {
-        self.change_age > period(config).times(PATIENCE)
+    pub(super) fn is_changing(&self) -> bool {
+        self.is_changing
     }
 
     /// Returns whether a server has everything that was in the log two samples ago. A snapshot can
     /// bring even a saturated one within an election timeout.
     pub(super) fn keeps_up(&self, peer: &Progress, commit: LogIndex, config: &Config) -> bool {
         let is_saturated = peer.matched.get() + capacity(config) < commit.get();
-        peer.matched >= self.tails.0 && !(is_saturated && self.is_overdue(config))
+        peer.matched >= self.tails.0 && !is_saturated
     }
 
     /// Returns whether a server has replicated at its full speed and does not converge.

@@ -77,7 +77,7 @@ impl<O: Clone> Log<O> {
 
     /// Appends an entry.
     pub fn push(&mut self, entry: Entry<O>) {
-        debug_assert!(entry.term >= self.last().term, "terms never fall");
+        assert!(entry.term >= self.last().term, "terms never fall");
         self.entries.push(entry);
     }
 
@@ -98,7 +98,7 @@ impl<O: Clone> Log<O> {
     /// Drops all entries up to `last`, which a snapshot replaces now. The log must contain that
     /// entry.
     pub fn compact(&mut self, last: EntryId) {
-        debug_assert_eq!(self.term_at(last.index), Some(last.term), "it is this entry that the snapshot stands for");
+        assert_eq!(self.term_at(last.index), Some(last.term), "it is this entry that the snapshot stands for");
         self.entries.drain(..last.index.distance(self.start.index));
         self.start = last;
     }

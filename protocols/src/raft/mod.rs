@@ -63,9 +63,9 @@
 //!   replaces, and sends the snapshot to a follower that lacks them.
 //! - A server whose disk has lost promises takes no part ([`Role::Faulty`](NodeRole::Faulty)) until
 //!   it has left the cluster and is made a member again.
-//! - A learner is promoted as soon as it has everything that was in the log two heartbeats ago, and
-//!   not after a number of rounds (thesis §4.2.1). A leader makes no change by which the cluster
-//!   would depend on servers that lag behind, and aborts one that needs a server which is too slow.
+//! - A learner is promoted as soon as it has everything that was in the log an election timeout
+//!   ago, and not after a number of rounds (thesis §4.2.1). A leader makes no change by which the
+//!   cluster would depend on lagging servers, and aborts one that needs a server which is too slow.
 //! - A leader that has committed its own removal tells another server to stand for election.
 
 use shaketable_sim::id::{NodeId, RequestId};

@@ -6,7 +6,7 @@
 //!   lacks. Chunks are sent one at a time: each must be acknowledged before the next is sent, and
 //!   is resent as entries are.
 //! - If two snapshots are outdated on arrival, the leader takes no further one until that follower
-//!   has caught up. During an overdue membership change, any transfer has that effect.
+//!   has caught up. During a membership change, any transfer has that effect.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
@@ -18,10 +18,6 @@ use super::rules::SnapshotAction;
 use super::types::{Appended, EntryId, InstallSnapshot, LogIndex, Msg, Outcome, PieceOf, Shared, Snapshot, Term};
 use super::{Raft, Role, milestones};
 
-/// A newer snapshot replaces one of which no chunk is acknowledged. If snapshots are taken faster
-/// than a round trip, that would never end, so it stops after this many replies for replaced ones.
-const MAX_LATE_REPLIES: u32 = 32;
-
 /// A snapshot that is being sent to a follower. It stays the same until it has arrived, even if the
 /// leader takes newer ones meanwhile.
 #[derive(Clone, Debug)]
@@ -29,8 +25,9 @@ pub(super) struct Outgoing<P> {
     snapshot: Snapshot<P>,
     /// Number of pieces that the follower has.
     received: u32,
-    /// Number of replies for earlier snapshots.
-    late_replies: u32,
+    /// Whether the follower has replied for an earlier snapshot. Snapshots may then be taken faster
+    /// than a round trip, so replacing this one too could restart the transfer indefinitely.
+    has_late_reply: bool,
 }
 
 /// A snapshot of which only the first pieces have arrived. Volatile: a follower that crashes is
@@ -48,7 +45,7 @@ impl<P: Clone> Outgoing<P> {
     /// Returns whether that is news. It is none if a chunk came twice; if each such answer caused
     /// another chunk, there would be more and more of them.
     pub(super) fn on_partial(&mut self, last: EntryId, received: u32) -> bool {
-        self.late_replies += u32::from(last < self.snapshot.last);
+        self.has_late_reply |= last < self.snapshot.last;
         let news = last == self.snapshot.last && received != self.received;
         if news {
             self.received = received;
@@ -187,10 +184,9 @@ impl<S: Spec> Raft<S> {
         let outgoing = leader.outgoing.get_or_insert_with(to, || Outgoing {
             snapshot: snapshot.clone(),
             received: 0,
-            late_replies: 0,
+            has_late_reply: false,
         });
-        if outgoing.received == 0 && outgoing.late_replies < MAX_LATE_REPLIES && outgoing.snapshot.last != snapshot.last
-        {
+        if outgoing.received == 0 && !outgoing.has_late_reply && outgoing.snapshot.last != snapshot.last {
             outgoing.snapshot = snapshot.clone(); // Nothing of the old one has arrived.
         }
         let (last, rest) = (outgoing.snapshot.last, outgoing.rest());
