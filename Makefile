@@ -46,14 +46,14 @@ dist: ## Package a static binary as a tarball, a Debian package and a Python whe
 .PHONY: ci checked samples demo hunt verdicts mutants fuzz programs harnesses clock-steps suites check-ext4
 .PHONY: instructions viewer portability dist-test scale-test
 
-ci: ## Run every step of CI, including the nightly ones and those that have passed with the same inputs.
-	bash .ci/run --all --force
+ci: ## Run every step of CI, including the nightly ones. It skips those that have passed with the same inputs.
+	bash .ci/run --all
 
-checked: ## Run the second tier with overflow checks and debug assertions. Example: ONLY=conformance
+checked: ## Run the second tier with overflow checks and debug assertions, before a publication. Example: ONLY=conformance
 	cargo test --profile checked --workspace --test 'acceptance*' --no-fail-fast -- --include-ignored $(ONLY)
 
-samples: ## Run the tests that sample, of both tiers, at their full size and with the same build.
-	SHAKETABLE_TEST_SCALE=full cargo test --profile checked --workspace --lib --test '*' --no-fail-fast _sampled -- --include-ignored
+samples: ## Run the tests that sample, of both tiers, at their full size and with the release build.
+	SHAKETABLE_TEST_SCALE=full cargo test --release --workspace --lib --test '*' --no-fail-fast _sampled -- --include-ignored
 
 demo: ## Run every file in scenarios/ with all its seeds. This is not `shaketable demo`.
 	cargo run --release -- run scenarios
@@ -86,7 +86,7 @@ suites: ## Run CPython's and Go's tests natively and in the simulator. Needs lib
 check-ext4: ## Compare the durability model with ext4 on a loop device. Needs root and e2fsprogs. Example: EXT4_SEEDS=0..50
 	EXT4_SEEDS=$(or $(EXT4_SEEDS),0..500) cargo test --release --workspace --test acceptance agrees_with_ext4 -- --include-ignored --nocapture
 
-instructions: ## Compare instruction counts and code size with the recorded figures. Needs valgrind.
+instructions: ## Compare instruction counts with the recorded figures, and report code size. Needs valgrind.
 	.ci/instructions
 
 viewer: ## Type-check and lint the HTML viewer, and test it in a browser. Needs Node.js and Chromium.

@@ -19,7 +19,7 @@ def with_dependencies(names: list[str]) -> list[Step]:
     wanted = set(names)
     for step in reversed(STEPS):
         if step.name in wanted:
-            wanted.update(step.after)
+            wanted.update(step.needs)
     return [step for step in STEPS if step.name in wanted]
 
 
@@ -57,6 +57,8 @@ def main() -> int:
     print(runner.table(results, time.monotonic() - started))
     if others := [name for name in names if name not in results]:
         print(f"not run, but part of `make ci`: {', '.join(others)}")
+    if failed := [name for name, result in results.items() if result.status is runner.Status.FAILED]:
+        print(f"repeat the command to resume, or run only the failed steps: .ci/run --only {' '.join(failed)}")
     return 0 if all(result.is_good for result in results.values()) else 1
 
 

@@ -41,15 +41,18 @@ class Job:
 
 
 def run(steps: list[Step], passes: Passes, *, jobs: int, force: bool) -> dict[str, Result]:
-    """Runs each step whose dependencies pass, until an interrupt. With `force`, none is skipped."""
+    """Runs each step whose builds pass, until an interrupt. With `force`, none is skipped."""
     results = {step.name: Result(Status.NOT_RUN) for step in steps}
     waiting = list(steps)
     running: dict[int, Job] = {}
     try:
         while True:
-            step = next((step for step in waiting if all(results[name].is_good for name in step.after)), None)
+            unfinished = {step.name for step in waiting} | {job.step.name for job in running.values()}
+            step = next((step for step in waiting if unfinished.isdisjoint(step.needs + step.after)), None)
             if step and len(running) < jobs:
                 waiting.remove(step)
+                if not all(results[name].is_good for name in step.needs):
+                    continue
                 if not force and (omissions := passes.get(step)) is not None:
                     results[step.name] = Result(Status.SKIPPED, omissions=omissions)
                 else:
@@ -61,6 +64,7 @@ def run(steps: list[Step], passes: Passes, *, jobs: int, force: bool) -> dict[st
                 job.process.returncode = os.waitstatus_to_exitcode(status)
                 results[job.step.name] = finish(job, usage.ru_utime + usage.ru_stime, passes)
             else:
+                assert not waiting, "the steps wait for each other"
                 return results
     except KeyboardInterrupt:
         return results

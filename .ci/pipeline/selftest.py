@@ -14,8 +14,9 @@ from unittest import mock
 from . import checkout, runner, shared_build
 from .runner import Status
 from .step import Passes, Step
-from .steps import STEPS, everything_except
+from .steps import OWN_FILES, STEPS, everything_except
 
+BUILDS = {"release", "first-run", "test-build", "tier-2-build"}
 CHECK = Step("check", "test -e input", inputs=everything_except("*.md"))
 
 
@@ -67,8 +68,16 @@ class PipelineTest(unittest.TestCase):
         self.assert_runs_once(flaky)
         (self.root / "broken").touch()
         self.assertEqual(self.statuses(flaky, force=True), [Status.FAILED])
-        others = (Step("dependent", "true", after=("check",)), Step("independent", "true"))
+        others = (Step("dependent", "true", needs=("check",)), Step("independent", "true"))
         self.assertEqual(self.statuses(flaky, *others), [Status.FAILED, Status.NOT_RUN, Status.PASSED])
+
+    def test_a_step_waits_for_an_earlier_one_whatever_its_result(self) -> None:
+        steps = (
+            Step("build", "sleep 0.2; touch ../ended; false"),
+            Step("dependent", "true", needs=("build",)),
+            Step("later", "test -e ../ended", after=("dependent", "not-selected")),
+        )
+        self.assertEqual(self.statuses(*steps), [Status.FAILED, Status.NOT_RUN, Status.PASSED])
 
     def test_an_interrupted_step_is_not_recorded_even_if_it_exits_with_0(self) -> None:
         self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
@@ -109,24 +118,51 @@ class PipelineTest(unittest.TestCase):
         readme = (Path(__file__).parents[2] / "README.md").read_text()
         self.assertIn(f"```sh\n{first.script}\n{tests.script}\n```", readme)
         script = 'test -z "${SHAKETABLE_TESTED:-}${CARGO_INCREMENTAL:-}"'
-        steps = (replace(tests, script=script, after=()), Step("other", script))
+        steps = (replace(tests, script=script), Step("other", script))
         with mock.patch.dict(os.environ, SHAKETABLE_TESTED="", CARGO_INCREMENTAL=""):
             self.assertEqual(self.statuses(*steps), [Status.PASSED, Status.FAILED])
 
+    def executed(self, **scripts: str) -> set[str]:
+        """Runs the real steps with these scripts, or with `true`. Returns those that were not skipped."""
+        steps = [replace(step, script=scripts.get(step.name, "true"), tools=()) for step in STEPS]
+        results = zip(steps, self.statuses(*steps), strict=True)
+        return {step.name for step, status in results if status in (Status.PASSED, Status.FAILED)}
+
     def test_the_real_steps_run_when_they_must(self) -> None:
-        steps = [replace(step, script="true", tools=()) for step in STEPS]
-        names = {step.name for step in steps}
-        always = {"release", "first-run", "test-build", "tests", "tier-2-build", "acceptance", "checked", "samples"}
-        always |= {"debug-digests", "lint", "lint-scripts", "book", "template", "all-servers", "shop"}
+        names = {step.name for step in STEPS}
+        of_any_file = BUILDS | {"tests", "lint-scripts", "script-tests", "book"}
+        of_tests = of_any_file | {"acceptance", "nightly", "samples", "lint"}
         of_hosts = {"patched-cpuid", "old-kernel", "podman", "portability"}
-        of_programs = of_hosts | {"servers", "harnesses", "packages", "schemas"}
+        of_programs = of_hosts | {"servers", "all-servers", "harnesses", "shop", "packages", "schemas", "template"}
         for changed, expected in {
             ".ci/run": names,
             "sim/src/lib.rs": names,
-            "scenarios/guest/src/lib.rs": always | of_programs,
-            "docs/examples/alerts/README.md": always | {"packages", "metrics"},
-            "scenarios/tests/cli.rs": always | {"schemas"},
+            "scenarios/guest/src/lib.rs": of_tests | of_programs | {"debug-digests"},
+            "docs/examples/alerts/README.md": of_tests | {"packages", "metrics", "template", "all-servers"},
+            "scenarios/tests/cli.rs": of_tests | {"schemas", "debug-digests", "verdicts"},
+            ".ci/outside": of_any_file | {"outside", "crates"},
         }.items():
             self.write(changed, "")
-            results = zip(steps, self.statuses(*steps), strict=True)
-            self.assertEqual({step.name for step, status in results if status is Status.PASSED}, expected, changed)
+            self.assertEqual(self.executed(), expected, changed)
+        self.assertEqual(self.executed(), BUILDS)
+
+    def test_the_real_steps_resume_after_a_late_failure(self) -> None:
+        self.write(".ci/metrics", "false")
+        self.assertEqual(self.executed(metrics="bash .ci/metrics"), {step.name for step in STEPS})
+        self.assertEqual(self.executed(metrics="bash .ci/metrics"), BUILDS | {"metrics"})
+        self.write(".ci/metrics", "true")
+        readers = {"tests", "lint-scripts", "script-tests", "book"}
+        self.assertEqual(self.executed(metrics="bash .ci/metrics"), BUILDS | readers | {"metrics"})
+
+    def test_only_a_failed_build_keeps_a_real_step_from_running(self) -> None:
+        checks = {step.name: "false" for step in STEPS if step.name not in ("release", "first-run")}
+        self.assertEqual(self.executed(**checks), {step.name for step in STEPS})
+        for index, step in enumerate(STEPS):
+            self.assertLessEqual({*step.needs, *step.after}, {earlier.name for earlier in STEPS[:index]}, step.name)
+
+    def test_a_step_that_names_a_script_has_it_as_an_input(self) -> None:
+        for pattern in (pattern for patterns in OWN_FILES.values() for pattern in patterns):
+            self.assertTrue((Path(__file__).parents[2] / pattern.removesuffix("/**")).exists(), pattern)
+            for step in STEPS:
+                if pattern.removesuffix("**") in step.script:
+                    self.assertNotIn(f":(exclude,glob){pattern}", step.inputs, step.name)

@@ -34,9 +34,11 @@ class Step:
     name: str
     # A Bash script, which runs in the root of the checkout.
     script: str
-    # The steps that must pass first.
+    # The builds whose output it uses. They must pass first, and `--only` selects them too.
+    needs: tuple[str, ...] = ()
+    # The steps with which it shares files. It waits until they have ended, whatever their result.
     after: tuple[str, ...] = ()
-    # Git pathspecs of the files that can change the result. A step without them always runs.
+    # Git pathspecs of the files that can change the result. Builds have none, and always run.
     inputs: tuple[str, ...] = ()
     # Commands that print the versions of further tools.
     tools: tuple[str, ...] = ()
