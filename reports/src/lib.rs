@@ -44,6 +44,9 @@ mod program;
 pub mod recording;
 mod renamed;
 mod results;
+#[cfg(test)]
+#[path = "../../sim/tests/scale.rs"]
+mod scale;
 mod text;
 #[doc(hidden)]
 pub mod traffic;

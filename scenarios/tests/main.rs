@@ -11,6 +11,8 @@ mod readable;
 mod recipes;
 mod recorded;
 mod ring;
+#[path = "../../sim/tests/scale.rs"]
+mod scale;
 mod short_hunts;
 mod summary;
 mod tidy;

@@ -9,6 +9,8 @@
 mod bank;
 mod common;
 mod debugging;
+#[path = "../../sim/tests/scale.rs"]
+mod scale;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -17,6 +19,7 @@ use std::{env, fs};
 use libtest_mimic::{Arguments, Failed, Trial};
 
 use crate::bank::{WITHIN, as_tests, bank_says, program};
+use crate::scale::scaled;
 
 fn main() -> ExitCode {
     if env::var_os(WITHIN).is_some() {
@@ -30,7 +33,7 @@ fn main() -> ExitCode {
     let tests: [(&str, fn()); 12] = [
         ("a_run_has_metrics", a_run_has_metrics),
         ("configurations_are_compared", configurations_are_compared),
-        ("a_failure_is_saved_replayed_and_made_smaller", a_failure_is_saved_replayed_and_made_smaller),
+        ("a_failure_is_saved_replayed_and_made_smaller_sampled", a_failure_is_saved_replayed_and_made_smaller_sampled),
         ("histories_are_judged_as_they_were_recorded", histories_are_judged_as_they_were_recorded),
         ("histories_may_name_objects_apart_or_not_at_all", histories_may_name_objects_apart_or_not_at_all),
         ("what_is_no_operation_is_named_with_what_would_be_one", what_is_no_operation_is_named_with_what_would_be_one),
@@ -43,8 +46,9 @@ fn main() -> ExitCode {
     ];
     let trials = tests.into_iter().chain(debugging::TESTS.iter().copied()).map(|(name, test)| {
         Trial::test(name, move || {
-            test();
-            Ok::<(), Failed>(())
+            // Like the standard harness, this names the thread, which `scaled` checks.
+            let thread = std::thread::Builder::new().name(name.to_owned()).spawn(test).expect("a thread");
+            thread.join().map_err(|_| Failed::without_message())
         })
     });
     libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
@@ -86,10 +90,11 @@ fn configurations_are_compared() {
     assert!(code == 1 && text.lines().any(is_row), "{text}");
 }
 
-fn a_failure_is_saved_replayed_and_made_smaller() {
+fn a_failure_is_saved_replayed_and_made_smaller_sampled() {
     let (folder, case) = failure("own-failure");
-    let (code, told) = bank_says(&folder, &["shrink", &case, "--for", "20min"]);
-    assert_eq!(code, 0, "{told}");
+    let (budget, expected) = scaled(("--runs=400", 75), ("--for=20min", 0));
+    let (code, told) = bank_says(&folder, &["shrink", &case, budget]);
+    assert_eq!(code, expected, "{told}");
     // The script may contain quotes and backslashes, unless shrinking removed them. The case
     // written by `regress add` has the whole script.
     let (code, told) = bank_says(&folder, &["regress", "add", &case]);

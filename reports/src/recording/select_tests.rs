@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use shaketable_sim::time::Instant;
 
 use super::*;
+use crate::scale::scaled;
 
 /// The links between events, found by comparing each event with all others.
 fn led(recording: &Recording) -> BTreeSet<(Place, Place)> {
@@ -61,9 +62,9 @@ fn naive(recording: &Recording, slice: &Slice) -> Vec<Place> {
 }
 
 #[test]
-fn a_slice_is_what_its_slow_twin_finds() {
+fn a_slice_is_what_its_slow_twin_finds_sampled() {
     let (mut cut, mut whole, mut released) = (0, 0, 0);
-    for seed in 0..12 {
+    for seed in 0..scaled(4, 12) {
         let recording = random::recording(seed, 60);
         let origins = recording.origins();
         released +=
@@ -79,7 +80,7 @@ fn a_slice_is_what_its_slow_twin_finds() {
             }
         }
     }
-    assert!(cut > 50 && whole > 50 && released > 5, "{cut} cut, {whole} whole, {released} released");
+    assert!(cut > 50 && whole > 50 && released > scaled(0, 5), "{cut} cut, {whole} whole, {released} released");
 }
 
 fn read(lines: &[Value]) -> Recording {

@@ -10,6 +10,7 @@ use shaketable_sim::check::transactions::Assumptions;
 use super::calls::{Keyed, MOST_MISTAKES};
 use super::check::model::CheckOptions;
 use super::{HistoryOptions, check};
+use crate::scale::scaled;
 
 /// Repeats these bytes forever.
 struct Endless(&'static [u8]);
@@ -23,7 +24,7 @@ impl io::Read for Endless {
 }
 
 #[test]
-fn what_has_no_end_is_not_waited_for() {
+fn what_has_no_end_is_not_waited_for_sampled() {
     let budget = Budget { states: 1_000, bytes: 100_000 };
     let options = CheckOptions { budget, level: None, assume: Assumptions::default(), so_far: &|_| {} };
     for (head, tail) in [
@@ -37,7 +38,10 @@ fn what_has_no_end_is_not_waited_for() {
         (b"{:a ", b"["),
         (b"[", b"7 "),
         (b"[", b"{:process 0, :type :invoke, :f :read} "),
-    ] {
+    ]
+    .into_iter()
+    .step_by(scaled(3, 1))
+    {
         let input = Box::new(BufReader::new(io::Read::chain(head, Endless(tail))));
         let how = HistoryOptions {
             format: None,

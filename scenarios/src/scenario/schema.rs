@@ -368,15 +368,15 @@ mod tests {
 
     #[test]
     fn every_scenario_file_is_read_and_obeys_the_schema() {
-        let validator = validator(&Tables::shipped());
-        let files = scenario_files();
+        let tables = Tables::shipped();
+        let (validator, files) = (validator(&tables), scenario_files());
         assert!(!files.is_empty(), "no scenario files are found");
         for path in files {
             let text = std::fs::read_to_string(&path).expect("a readable file");
             if text.starts_with("# exit 2") {
                 continue; // It tests an error message.
             }
-            load(&path, &text, &Tables::shipped()).map(drop).unwrap_or_else(|wrong| panic!("{wrong}"));
+            load(&path, &text, &tables).map(drop).unwrap_or_else(|wrong| panic!("{wrong}"));
             assert_eq!(validator.validate(&as_json(&text).expect("TOML")), Ok(()), "{}", path.display());
         }
     }

@@ -5,6 +5,7 @@ use shaketable::time::Span;
 use shaketable::{Ctx, NoInvariants, NoMessage, Node, Objects, Recovered, RequestId, Spec};
 
 use super::{Project, has_all};
+use crate::scale::scaled;
 
 #[derive(Clone)]
 pub(super) struct Store {
@@ -68,12 +69,15 @@ pub(super) fn a_store_that_serves_only_reads_has_not_recovered() {
     }
 }
 
-pub(super) fn only_a_sync_before_the_response_is_a_fix() {
+pub(super) fn only_a_sync_before_the_response_is_a_fix_sampled() {
     let mut project = project("flushing", "").with("VARIANT", "flushes");
-    project.run("shrink scenarios/it.toml --seed 0 --runs 1000 --to case.toml");
+    project.run(&format!("shrink scenarios/it.toml --seed 0 --runs {} --to case.toml", scaled(200, 1_000)));
     let added = project.run("regress add case.toml");
     assert_eq!(added.code, 0, "{added:?}");
-    for (variant, result) in [("flushes-often", "still-fails"), ("refuses", "fails-differently"), ("syncs", "fixed")] {
+    for (variant, result) in [("flushes-often", "still-fails"), ("refuses", "fails-differently"), ("syncs", "fixed")]
+        .into_iter()
+        .take(scaled(2, 3))
+    {
         project = project.with("VARIANT", variant);
         let report: serde_json::Value = project.run("regress run --format json").stdout.parse().expect("JSON");
         assert_eq!(report["cases"][0]["result"], result, "{variant}: {report}");

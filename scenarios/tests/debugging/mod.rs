@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
-use flushing::{a_store_that_serves_only_reads_has_not_recovered, only_a_sync_before_the_response_is_a_fix};
+use flushing::{a_store_that_serves_only_reads_has_not_recovered, only_a_sync_before_the_response_is_a_fix_sampled};
 use serde_json::Value;
 
 /// Set if this target runs as [`faulty::program`]. The value is its argument.
@@ -37,7 +37,7 @@ tests![
     a_report_of_nondeterminism_has_the_field_and_the_usual_causes,
     a_stalled_server_fails_after_the_heal,
     a_store_that_serves_only_reads_has_not_recovered,
-    only_a_sync_before_the_response_is_a_fix,
+    only_a_sync_before_the_response_is_a_fix_sampled,
 ];
 
 struct Project {

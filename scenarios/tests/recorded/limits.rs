@@ -9,6 +9,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 
 use crate::common::{command, folder};
+use crate::scale::scaled;
 
 /// Checks `head` and then `count` copies of `body`, compressed, within 400 MB of address space.
 #[track_caller]
@@ -28,12 +29,14 @@ fn assert_limited(name: &str, (head, body, count): (&str, &str, usize), code: i3
 }
 
 #[test]
-fn a_history_that_exceeds_the_available_memory_is_refused() {
+fn a_history_that_exceeds_the_available_memory_is_refused_sampled() {
     let write = "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok}\n".repeat(10_000);
     let list = format!("0 :invoke :write [{}]\n0 :ok :write\n", "[0] ".repeat(10_000));
     let objects = format!("{{\"type\":\"invoke\",\"value\":[{}0]}}\n", "{\"\":0},".repeat(1_000_000));
     for (name, body, count) in
         [("recorded-many", &write, 5_000), ("recorded-wide", &list, 5_000), ("recorded-deep", &objects, 1)]
+            .into_iter()
+            .skip(scaled(2, 0))
     {
         assert_limited(name, ("", body, count), 2, "does not fit in the available memory");
     }

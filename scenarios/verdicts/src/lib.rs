@@ -23,6 +23,9 @@ pub mod fix;
 pub mod necessity;
 pub mod races;
 pub mod result;
+#[cfg(test)]
+#[path = "../../../sim/tests/scale.rs"]
+mod scale;
 pub mod suite;
 pub mod trials;
 

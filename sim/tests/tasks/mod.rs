@@ -4,6 +4,7 @@ mod hooks;
 #[path = "../../../docs/examples/register/src/server.rs"]
 mod quorum;
 
+use crate::scale::scaled;
 use std::cell::Cell;
 
 use quorum::{Mistake, Quorum};
@@ -54,15 +55,15 @@ fn run<A: AsyncNode<Service = Register>>(plan: &Plan, config: &A::Config, seed: 
 }
 
 #[test]
-fn a_service_is_judged_like_any_other() {
+fn a_service_is_judged_like_any_other_sampled() {
     let plan = plan();
     let mut completed = 0;
-    for seed in 0..300 {
+    for seed in 0..scaled(30, 300) {
         let right = run::<Quorum>(&plan, &Mistake::None, seed);
         assert_eq!(right.verdict, Verdict::Pass, "seed {seed}");
         completed += right.coverage.completed_ops;
     }
-    assert!(completed > 30_000, "{completed} operations have tested next to nothing");
+    assert!(completed > scaled(3_000, 30_000), "{completed} operations have tested next to nothing");
     for mistake in [Mistake::ConfirmsTooSoon, Mistake::NoWriteBack] {
         let wrong = |seed| matches!(run::<Quorum>(&plan, &mistake, seed).verdict, Verdict::Violation(_));
         assert!((0..300).any(wrong), "nothing shows {mistake:?}");

@@ -1,10 +1,12 @@
 use super::*;
 use crate::export::{Limit, mermaid};
+use crate::scale::scaled;
 
 #[test]
-fn a_long_run_is_cut_to_what_its_reader_takes_and_keeps_its_violation() {
+fn a_long_run_is_cut_to_what_its_reader_takes_and_keeps_its_violation_sampled() {
     let mut violated = 0;
-    for seed in 0..6 {
+    let seeds = scaled(2, 6);
+    for seed in 0..seeds as u64 {
         let recording = random::recording(seed, 1_500);
         let all: Vec<Place> = recording.placed().map(|(place, _)| place).collect();
         let telling = recording.telling();
@@ -21,5 +23,5 @@ fn a_long_run_is_cut_to_what_its_reader_takes_and_keeps_its_violation() {
         assert!((49_500..=50_000).contains(&length), "{length} characters");
         assert_eq!((log.len(), graph.len()), (1_000, 300));
     }
-    assert!((1..6).contains(&violated), "{violated} runs with a violation");
+    assert!((1..seeds).contains(&violated), "{violated} runs with a violation");
 }

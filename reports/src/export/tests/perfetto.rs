@@ -3,6 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 use crate::recording::{Event, LaneKind};
+use crate::scale::scaled;
 
 type Row = (u64, u64);
 
@@ -102,9 +103,9 @@ fn is_named(name: &str, lines: &[Value]) {
 }
 
 #[test]
-fn slices_nest_and_arrows_begin_and_end_in_the_slices_of_their_events() {
+fn slices_nest_and_arrows_begin_and_end_in_the_slices_of_their_events_sampled() {
     let (mut arrows, mut all_arrows) = (0, 0);
-    for (name, recording, places) in samples() {
+    for (name, recording, places) in samples().into_iter().step_by(scaled(5, 1)) {
         let trace = crate::export::perfetto(&recording, &places);
         let lines = trace["traceEvents"].as_array().unwrap();
         is_named(&name, lines);
@@ -127,7 +128,7 @@ fn slices_nest_and_arrows_begin_and_end_in_the_slices_of_their_events() {
         arrows += flows.len();
         all_arrows += acting.len();
     }
-    assert!(arrows > 400, "{arrows} arrows between {all_arrows} events");
+    assert!(arrows > scaled(80, 400), "{arrows} arrows between {all_arrows} events");
 }
 
 /// The slices of a row, found by the names of its process and thread: name, begin, end.

@@ -207,10 +207,11 @@ fn push(out: &mut Vec<u8>, letter: char) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scale::scaled;
 
     #[test]
-    fn characters_and_line_ends_may_lie_across_chunks() {
-        for shift in 0..12 {
+    fn characters_and_line_ends_may_lie_across_chunks_sampled() {
+        for shift in (0..12).step_by(scaled(3, 1)) {
             let text = format!("{}ä😀\n€\n\nend", "x".repeat(2 * CHUNK as usize - shift));
             for end in ["\n", "\r\n", "\r"] {
                 let saved = text.replace('\n', end);

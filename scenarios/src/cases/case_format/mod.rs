@@ -212,6 +212,7 @@ mod tests {
     use shaketable_sim::time::Instant;
 
     use super::*;
+    use crate::scale::scaled;
     use crate::scenario::Expected;
     use crate::scenario::load::{GOOD, load};
     use crate::scenario::tables::Tables;
@@ -289,13 +290,13 @@ mod tests {
     }
 
     #[test]
-    fn a_case_replays_to_the_same_digest() {
+    fn a_case_replays_to_the_same_digest_sampled() {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
         for name in ["negative/raft-forgets-vote.toml", "raft/crashes.toml", "raft/rot-and-wipe.toml"] {
             let path: PathBuf = folder.join(name);
             let text = std::fs::read_to_string(&path).expect("a shipped scenario");
             let scenario = read(&path, &text, &Tables::shipped());
-            for seed in scenario.seeds.clone().take(3) {
+            for seed in scenario.seeds.clone().take(scaled(1, 3)) {
                 let run = replay(&scenario, seed);
                 let case =
                     read(Path::new("case.toml"), &render(&scenario, &run, Observed::default()), &Tables::shipped());

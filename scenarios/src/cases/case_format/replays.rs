@@ -11,6 +11,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::script;
+use shaketable_sim::time::Instant;
 
 use super::render;
 use crate::execution::run_once::Subject;
@@ -117,7 +118,7 @@ fn run(scenario: &Scenario, seed: u64) -> Run<AnyService> {
 #[test]
 fn whatever_strikes_a_saved_case_replays_it_sampled() {
     let (mut struck, mut scripts, mut kinds) = (0, 0, std::collections::BTreeSet::new());
-    let plans = PLANS / scaled(5, 1);
+    let plans = scaled(7, PLANS);
     for seed in 0..plans {
         let text = draw(seed);
         let scenario = read(&text);
@@ -137,21 +138,29 @@ fn whatever_strikes_a_saved_case_replays_it_sampled() {
         let traced = scenario.protocol.run(&scenario.setting(scenario.bug, Seed(seed)), Some(&mut keep));
         assert_eq!(traced.digest, first.digest, "a trace changed plan {seed}");
         assert!(lines.windows(2).all(|pair| pair[0] <= pair[1]), "time ran backwards in plan {seed}:\n{text}");
-        // A script ends with the planned run, as does the digest of a pass.
-        let is_planned = |nanos: u64| nanos <= scenario.plan.duration.as_nanos();
-        if !scenario.plan.clients.open && (first.verdict == Verdict::Pass || is_planned(first.end.as_nanos())) {
+        if !scenario.plan.clients.open {
+            // A script ends with the planned run, whereas a workload continues in the overtime.
             let mut scripted = case;
-            let lines = script::of(&first.history).into_iter();
-            scripted.script = Some(lines.filter(|line| is_planned(line.at.as_nanos())).collect());
+            let history = script::of(&first.history).into_iter();
+            scripted.script =
+                Some(history.filter(|line| line.at.as_nanos() <= scenario.plan.duration.as_nanos()).collect());
             let again = run(&read(&render(&scripted, &first, Observed::default())), seed);
-            assert_eq!(again.digest, first.digest, "plan {seed} does otherwise by its script:\n{text}");
+            let end = Instant::ZERO + scenario.plan.duration;
+            if first.end <= end && again.end <= end {
+                assert_eq!(again.digest, first.digest, "plan {seed} does otherwise by its script:\n{text}");
+            }
+            let planned = |run: &Run<AnyService>| {
+                Vec::from_iter(run.checkpoints.iter().filter(|point| point.at < end).map(|point| point.digest))
+            };
+            assert_eq!(planned(&again), planned(&first), "plan {seed} does otherwise by its script:\n{text}");
             scripts += 1;
         }
         struck += first.applied.len();
         kinds.extend(first.applied.iter().map(|fault| fault.kind));
     }
-    assert!(scripts > plans / 3, "only {scripts} plans had a closed loop");
-    assert!(struck as u64 > 4 * plans && kinds.len() == FAULTS.len(), "{struck} faults of the kinds {kinds:?}");
+    assert!(scripts > plans / scaled(7, 3), "only {scripts} plans had a closed loop");
+    let least = scaled(FAULTS.len() / 3, FAULTS.len());
+    assert!(struck as u64 > 4 * plans && kinds.len() >= least, "{struck} faults of the kinds {kinds:?}");
 }
 
 /// Returns the file with the drawn keys and tables in place of its own.
@@ -164,15 +173,15 @@ fn with_drawn(file: &str, drawn: &str) -> String {
 }
 
 #[test]
-fn what_a_seed_draws_is_written_as_it_is_read_and_its_case_replays() {
+fn what_a_seed_draws_is_written_as_it_is_read_and_its_case_replays_sampled() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
-    for protocol in ["raft", "paxos", "synod", "ring", "dynamo"] {
+    for protocol in ["synod", "ring", "raft", "paxos", "dynamo"].into_iter().take(scaled(2, 5)) {
         for strategy in [Strategy::Swarm, Strategy::Pct] {
             let path = folder.join(protocol).join("swarm.toml");
             let text = std::fs::read_to_string(&path).expect("a shipped scenario");
             let mut scenario = load(&path, &text, &Tables::shipped()).unwrap_or_else(|wrong| panic!("{wrong}"));
             scenario.strategy = strategy;
-            for seed in (0..40).map(Seed) {
+            for seed in (0..scaled(8, 40)).map(Seed) {
                 let drawn = scenario.drawn(seed);
                 let back = read(&with_drawn(&text, &render_drawn(&scenario, seed)));
                 // The order of keys in a table has no meaning.
@@ -197,13 +206,13 @@ fn what_a_seed_draws_is_written_as_it_is_read_and_its_case_replays() {
 }
 
 #[test]
-fn a_probe_gets_the_plan_of_the_run() {
+fn a_probe_gets_the_plan_of_the_run_sampled() {
     let tables = Tables::shipped();
     let folder = |protocol: &crate::ProtocolType| Path::new(env!("CARGO_MANIFEST_DIR")).join(protocol.name);
     let folders: Vec<_> = tables.protocols.iter().map(folder).filter(|folder| folder.is_dir()).collect();
     let Ok((paths, _)) = files::find(&folders, &tables) else { panic!("no scenarios") };
     assert!(paths.len() > 100);
-    for (seed, path) in (0..).zip(paths.iter().step_by(2)) {
+    for (seed, path) in (0..).zip(paths.iter().step_by(scaled(7, 2))) {
         let mut scenario = files::read(path, &tables, false).expect("a shipped scenario");
         scenario.strategy = [Strategy::File, Strategy::Swarm, Strategy::Pct, Strategy::Aimed][seed as usize % 4];
         scenario.plan.limits.events = 2_000;

@@ -99,11 +99,13 @@ fn only_a_run_of_arbitrary_length_is_shortened() {
 }
 
 #[test]
-fn generated_runs_keep_to_the_assumptions_of_their_protocol() {
+fn generated_runs_keep_to_the_assumptions_of_their_protocol_sampled() {
     let tables = Tables::shipped();
     let occurs = |protocol: &str, signs: &[&str]| {
         let scenario = minimal(protocol, &[], &tables);
-        (0..600).map(|seed| rendered(&scenario, seed)).any(|text| signs.iter().all(|sign| text.contains(sign)))
+        (0..scaled(250, 600))
+            .map(|seed| rendered(&scenario, seed))
+            .any(|text| signs.iter().all(|sign| text.contains(sign)))
     };
     // Each combination occurs in a related protocol without that assumption.
     let excluded: [(&str, &str, &[&str]); 2] =
@@ -149,9 +151,11 @@ fn every_pair_of_tolerated_fault_types_occurs_together_sampled() {
         };
         kinds.iter().enumerate().flat_map(with_later).collect::<Vec<_>>()
     };
-    for protocol in tables.protocols.iter().filter(|protocol| !protocol.bugs.is_empty()).step_by(scaled(8, 1)) {
+    for protocol in tables.protocols.iter().filter(|protocol| !protocol.bugs.is_empty()).take(scaled(1, usize::MAX)) {
         let scenario = minimal(protocol.name, &[], &tables);
-        let mut missing: BTreeSet<_> = generated(&scenario, 50).flat_map(|run| pairs(tolerated_types(&run))).collect();
+        let mut missing: BTreeSet<_> = generated(&scenario, 50)
+            .flat_map(|run| pairs(tolerated_types(&run).into_iter().step_by(scaled(3, 1)).collect()))
+            .collect();
         // A run may lose only one disk.
         missing.retain(|pair| ![("rot", "wipe"), ("wipe", "rot")].contains(pair));
         for run in generated(&scenario, 20_000) {
@@ -180,9 +184,9 @@ fn disks_are_lost_while_members_change_and_pipelines_lose_nodes_permanently() {
 }
 
 #[test]
-fn every_conditional_guarantee_is_checked_and_only_under_its_conditions() {
+fn every_conditional_guarantee_is_checked_and_only_under_its_conditions_sampled() {
     let tables = Tables::shipped();
-    for protocol in tables.protocols {
+    for protocol in tables.protocols.iter().step_by(scaled(3, 1)) {
         for conditional in &protocol.hunt.guarantees {
             let mut checked = 0;
             for run in generated(&minimal(protocol.name, &[], &tables), 150) {

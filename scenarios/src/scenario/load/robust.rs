@@ -9,6 +9,7 @@ use shaketable_sim::rng::{Delay, Seed, Stream};
 use shaketable_sim::time::{Ppm, Span};
 
 use super::{GOOD, load, raw};
+use crate::scale::scaled;
 use crate::testing::stand_ins::tables;
 
 pub(super) static SHAPES: &[Param] = &[
@@ -155,15 +156,16 @@ fn text(rng: &mut Stream) -> String {
 }
 
 #[test]
-fn monstrous_files_are_refused() {
-    let deep_list = format!("a = {}", "[".repeat(200_000));
-    let deep_key = format!("{}a = 1", "a.".repeat(200_000));
-    let deep_target = format!("{GOOD}\n[[fault]]\ncrash = {{ at = \"1s\", node = \"{}\" }}", "not(".repeat(200_000));
-    let long_name = format!("{} = 1\n{GOOD}", "a".repeat(1_000_000));
-    let many_keys: String = (0..5_000).map(|key| format!("key-{key} = 1\n")).collect();
+fn monstrous_files_are_refused_sampled() {
+    let size = scaled(50_000, 200_000);
+    let deep_list = format!("a = {}", "[".repeat(size));
+    let deep_key = format!("{}a = 1", "a.".repeat(size));
+    let deep_target = format!("{GOOD}\n[[fault]]\ncrash = {{ at = \"1s\", node = \"{}\" }}", "not(".repeat(size));
+    let long_name = format!("{} = 1\n{GOOD}", "a".repeat(5 * size));
+    let many_keys: String = (0..size / 40).map(|key| format!("key-{key} = 1\n")).collect();
     let garbage: String =
         (0..100_000_u32).map(|n| char::from(n.wrapping_mul(2_654_435_761).to_le_bytes()[3])).collect();
-    for text in [deep_list, deep_key, deep_target, long_name, many_keys, garbage, "\0".repeat(1_000_000)] {
+    for text in [deep_list, deep_key, deep_target, long_name, many_keys, garbage, "\0".repeat(5 * size)] {
         let Err(wrong) = load(Path::new("monster.toml"), &text, &tables()) else { panic!("it was read") };
         assert!(wrong.to_string().starts_with("error: "));
     }

@@ -16,22 +16,25 @@ use shaketable_sim::world;
 use super::*;
 use crate::execution::failure::has_signature;
 use crate::execution::runner::Budget;
+use crate::scale::scaled;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 use crate::testing::stand_ins::tolerates_all;
 
-/// A node that ticks every millisecond and may have bad luck twice: at tick 300 with a probability
-/// of 30%, and then at tick 600 with a probability of 80%. If both happened, it fails at tick 900.
+/// A node that ticks every millisecond and may have bad luck twice: after its first stage with a
+/// probability of 30%, and after the second with 80%. If both happened, it fails after the third.
 #[derive(Clone)]
 struct Gambler {
+    stage: u64,
     ticks: u64,
     bad_luck: u64,
 }
 
-const FIRST: (u64, Ppm) = (300, Ppm::percent(30));
-const SECOND: (u64, Ppm) = (600, Ppm::percent(80));
-const FALL: u64 = 900;
+/// Returns the number of ticks in a stage.
+fn stage(plan: &shaketable_sim::plan::Plan) -> u64 {
+    plan.duration.as_nanos() / 4_000_000
+}
 
 #[derive(Clone, Debug, Hash, Serialize)]
 enum Silence {}
@@ -43,16 +46,16 @@ impl Message for Silence {
 }
 
 impl Node for Gambler {
-    type Config = ();
+    type Config = u64;
     type Msg = Silence;
     type Timer = ();
     type Record = ();
     type Service = Any;
     type Invariants = Standing;
 
-    fn boot((): &(), _: Recovered<()>, ctx: &mut Ctx<'_, Self>) -> Self {
+    fn boot(&stage: &u64, _: Recovered<()>, ctx: &mut Ctx<'_, Self>) -> Self {
         ctx.set_timer((), Span::millis(1));
-        Gambler { ticks: 0, bad_luck: 0 }
+        Gambler { stage, ticks: 0, bad_luck: 0 }
     }
 
     fn on_message(&mut self, _: NodeId, msg: Silence, _: &mut Ctx<'_, Self>) {
@@ -66,8 +69,8 @@ impl Node for Gambler {
     fn on_timer(&mut self, (): (), ctx: &mut Ctx<'_, Self>) {
         self.ticks += 1;
         let odds = match (self.ticks, self.bad_luck) {
-            (tick, 0) if tick == FIRST.0 => FIRST.1,
-            (tick, 1) if tick == SECOND.0 => SECOND.1,
+            (tick, 0) if tick == self.stage => Ppm::percent(30),
+            (tick, 1) if tick == 2 * self.stage => Ppm::percent(80),
             _ => Ppm::ZERO,
         };
         self.bad_luck += u64::from(ctx.rng().chance(odds));
@@ -91,7 +94,9 @@ impl Invariants<Gambler> for Standing {
 
     fn after_event(&mut self, _: NodeId, node: &Gambler) -> Result<(), Box<InvariantViolation>> {
         match node {
-            Gambler { ticks: FALL, bad_luck: 2 } => Err(InvariantViolation::new("standing", "it fell")),
+            Gambler { stage, ticks, bad_luck: 2 } if *ticks == 3 * stage => {
+                Err(InvariantViolation::new("standing", "it fell"))
+            }
             _ => Ok(()),
         }
     }
@@ -110,9 +115,9 @@ static GAMBLING: &[Protocol] = &[Protocol {
     milestones: &[],
     bugs: &[],
     check: |_, _| Vec::new(),
-    run: |plan, _, _, seed, trace| world::run::<Gambler>(plan, &(), &*nothing(plan), seed, trace),
+    run: |plan, _, _, seed, trace| world::run::<Gambler>(plan, &stage(plan), &*nothing(plan), seed, trace),
     fork: |plan, _, _, seed, events, then| {
-        world::fork::<Gambler>(plan, &(), &*nothing(plan), seed, events, then);
+        world::fork::<Gambler>(plan, &stage(plan), &*nothing(plan), seed, events, then);
     },
 }];
 
@@ -121,8 +126,8 @@ fn nothing(plan: &shaketable_sim::plan::Plan) -> Box<dyn shaketable_sim::workloa
 }
 
 /// Returns a failing run and the number of its last event.
-fn lost() -> (Scenario, Seed, u64) {
-    let text = "protocol = \"gambling\"\nnodes = 1\nduration = \"2s\"\n[clients]\nscript = []\n";
+fn lost(stage: u64) -> (Scenario, Seed, u64) {
+    let text = &format!("protocol = \"gambling\"\nnodes = 1\nduration = \"{}ms\"\n[clients]\nscript = []\n", 4 * stage);
     let tables = Tables::new(GAMBLING.iter().map(crate::testing::constants::protocol).collect(), Vec::new());
     let scenario = load(Path::new("gambling.toml"), text, &tables).map_err(|wrong| wrong.render(false)).unwrap();
     let subject = Subject { scenario: &scenario, side: Side::Own };
@@ -148,8 +153,9 @@ fn failure_key(scenario: &Scenario, seed: Seed) -> FailureKey {
 }
 
 #[test]
-fn the_events_at_which_the_luck_turned_are_found_exactly() {
-    let (scenario, seed, last) = lost();
+fn the_events_at_which_the_luck_turned_are_found_exactly_sampled() {
+    let stage = scaled(40, 300);
+    let (scenario, seed, last) = lost(stage);
     let key = &failure_key(&scenario, seed);
     let failure = Failure { subject: Subject { scenario: &scenario, side: Side::Own }, seed, key, last };
     let never = AtomicBool::new(false);
@@ -162,13 +168,13 @@ fn the_events_at_which_the_luck_turned_are_found_exactly() {
     // The node boots with the first event, and each tick is one event.
     let at = |tick: u64| (tick, tick + 1, Instant::ZERO + Span::millis(tick));
     let clock = |(before, after, at): (u64, u64, Instant)| (before, after, at.as_nanos() / 100_000);
-    assert_eq!(clock(turned(change_points::likely(&points))), clock(at(FIRST.0)));
-    assert_eq!(clock(turned(change_points::certain(&points))), clock(at(SECOND.0)));
+    assert_eq!(clock(turned(change_points::likely(&points))), clock(at(stage)));
+    assert_eq!(clock(turned(change_points::certain(&points))), clock(at(2 * stage)));
     assert_eq!(change_points::turns(&points).len(), 2, "nothing else turned anything");
     for point in &points {
         let expected = match point.event {
-            event if event <= FIRST.0 => 240,
-            event if event <= SECOND.0 => 800,
+            event if event <= stage => 240,
+            event if event <= 2 * stage => 800,
             _ => 1_000,
         };
         let (low, high) = point.interval();
@@ -185,8 +191,8 @@ fn the_events_at_which_the_luck_turned_are_found_exactly() {
 }
 
 #[test]
-fn no_more_events_are_looked_at_than_asked_for() {
-    let (scenario, seed, last) = lost();
+fn no_more_events_are_looked_at_than_asked_for_sampled() {
+    let (scenario, seed, last) = lost(scaled(40, 300));
     let key = &failure_key(&scenario, seed);
     let failure = Failure { subject: Subject { scenario: &scenario, side: Side::Own }, seed, key, last };
     let (points, spent) = curve(failure, means(1, 20, &AtomicBool::new(false)), &mut |_| {});
@@ -196,18 +202,21 @@ fn no_more_events_are_looked_at_than_asked_for() {
 }
 
 #[test]
-fn every_protocol_goes_on_from_a_fork_as_it_did_right_or_wrong() {
+fn every_protocol_goes_on_from_a_fork_as_it_did_right_or_wrong_sampled() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
     for name in [
+        "negative/raft-forgets-vote.toml",
         "raft/crashes.toml",
         "raft/swarm.toml",
-        "negative/raft-forgets-vote.toml",
         "negative/raft-acks-before-sync.toml",
         "paxos/crashes.toml",
         "synod/crashes.toml",
         "ring/crashes.toml",
         "dynamo/outages.toml",
-    ] {
+    ]
+    .into_iter()
+    .step_by(scaled(8, 1))
+    {
         let path = folder.join(name);
         let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{name}: {error}"));
         let scenario = load(&path, &text, &Tables::shipped()).map_err(|wrong| wrong.render(false)).unwrap();

@@ -73,9 +73,10 @@ fn what_is_left_is_small_and_fails_in_the_same_way_from_its_own_seed_sampled() {
 }
 
 #[test]
-fn the_number_of_threads_decides_nothing() {
-    let one = smallest("synod-promise-not-durable.toml", 400, 1);
-    let three = smallest("synod-promise-not-durable.toml", 400, 3);
+fn the_number_of_threads_decides_nothing_sampled() {
+    let runs = scaled(150, 400);
+    let one = smallest("synod-promise-not-durable.toml", runs, 1);
+    let three = smallest("synod-promise-not-durable.toml", runs, 3);
     assert_eq!((one.0.run.digest, one.1, one.2, one.3), (three.0.run.digest, three.1, three.2, three.3));
 }
 
@@ -219,13 +220,17 @@ fn what_happened_last_comes_as_early_as_if_nothing_had_been_before() {
 }
 
 #[test]
-fn a_long_run_that_needs_only_its_end_begins_there() {
+fn a_long_run_that_needs_only_its_end_begins_there_sampled() {
     let before = failing("paxos-forgets-promise.toml");
     let (faults, span) = (before.size().faults, before.scenario.plan.duration);
-    let after = after(before, coarse_cuts::last_part);
+    let (runs, factor) = scaled((20, 1), (u64::MAX, 4));
+    let after = after(before, |shrinker| {
+        shrinker.runner.budget.runs = runs;
+        coarse_cuts::last_part(shrinker);
+    });
     let size = after.size();
-    assert!(size.faults * 4 < faults, "{faults} faults to {}", size.faults);
-    assert!(size.span.as_nanos() * 8 < span.as_nanos(), "{span} to {}", size.span);
+    assert!(size.faults * factor < faults, "{faults} faults to {}", size.faults);
+    assert!(size.span.as_nanos() * 2 * factor < span.as_nanos(), "{span} to {}", size.span);
 }
 
 #[test]
@@ -244,7 +249,7 @@ fn a_threshold_goes_down_where_fewer_operations_reach_it() {
 }
 
 #[test]
-fn what_the_right_protocol_does_not_survive_either_is_not_kept() {
+fn what_the_right_protocol_does_not_survive_either_is_not_kept_sampled() {
     let before = failing("directed/raft-lease-ignores-clock-bound.toml");
     let seed = before.run.seed;
     let mut careless = before.scenario.clone();
@@ -254,7 +259,11 @@ fn what_the_right_protocol_does_not_survive_either_is_not_kept() {
         ReferenceVerdict::NoViolation,
         "clocks that drift by more than they are said to excuse any lease"
     );
-    let after = after(before, passes::configuration);
+    let runs = scaled(150, u64::MAX);
+    let after = after(before, |shrinker| {
+        shrinker.runner.budget.runs = runs;
+        passes::configuration(shrinker);
+    });
     assert_eq!(after.scenario.config.get("clock-bound"), Some(&Value::Odds(Ppm::percent(50))));
     assert_eq!(ReferenceVerdict::of(&after.scenario, after.run.seed), ReferenceVerdict::Passes);
 }

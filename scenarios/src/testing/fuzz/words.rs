@@ -14,6 +14,7 @@ use shaketable_sim::workload::WORKLOADS;
 
 use super::Fuzz;
 use crate::commands::dispatch::Cli;
+use crate::scale::scaled;
 use crate::scenario::case_record::{Acted, Traffic, read_checkpoint, read_digest};
 use crate::scenario::describe::explainer;
 use crate::scenario::load::parse_seeds;
@@ -121,8 +122,8 @@ fn explained_names_sampled() {
     let seeds = ["election-timeout", "raft", "raft/commit-old-term", "crash", "leader", "150ms", "not(n1,leader)"];
     let words = &["→", "µ", "/", ".", "-", "_", "\u{85}", "\u{3000}"];
     let tables = Tables::shipped();
-    let explain = explainer(&tables);
-    Fuzz { name: "explained-names", seeds: seeds.map(Into::into).to_vec(), words, inputs: 6_000 }.run(|input| {
+    let (explain, inputs) = (explainer(&tables), scaled(500, 6_000));
+    Fuzz { name: "explained-names", seeds: seeds.map(Into::into).to_vec(), words, inputs }.run(|input| {
         let Ok(text) = str::from_utf8(input) else { return };
         let (Ok(page) | Err(page)) = explain(text);
         assert!(!page.is_empty() && page.len() <= 30_000 + 4 * text.len());

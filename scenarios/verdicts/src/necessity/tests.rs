@@ -1,6 +1,7 @@
 //! Searches every small scripted system, and interrupts each search at every step.
 
 use super::*;
+use crate::scale::scaled;
 use crate::testing::{chance, sequences};
 
 const RIGOR: Rigor = Rigor { failures: 3, seeds: 8 };
@@ -76,8 +77,10 @@ fn search(system: &[Part], mut fails: impl FnMut(&[Part], &Experiment) -> bool) 
 }
 
 #[test]
-fn exactly_the_needed_faults_are_necessary_wherever_the_search_stops() {
-    for system in (0..=4).flat_map(|length| sequences(&[Needed, Aimed, Wide, Irrelevant, Ineffective, Lucky], length)) {
+fn exactly_the_needed_faults_are_necessary_wherever_the_search_stops_sampled() {
+    for system in
+        (0..=scaled(3, 4)).flat_map(|length| sequences(&[Needed, Aimed, Wide, Irrelevant, Ineffective, Lucky], length))
+    {
         let Searched { parts, conclusion, interrupted, .. } = search(&system, fails);
         let needed = system.iter().copied().filter(is_needed).map(|part| if part == Wide { Needed } else { part });
         assert_eq!(parts, Vec::from_iter(needed));
