@@ -32,7 +32,11 @@ const OWN: [Param; 7] = [
         "interval between chunk server reports, and between the leader's scans of all chunks",
     ),
     Param::span("missing", "1s", "how long a chunk server can be unresponsive before its chunks are re-replicated"),
-    Param::span("retry", "50ms", "how long a node waits for chunk servers or another writer before it retries"),
+    Param::span(
+        "retry",
+        "50ms",
+        "how long a node waits for chunk servers or another writer before it retries; each retry of a read doubles it",
+    ),
     Param::span("patience", "1s", "how long a node keeps retrying a client operation"),
     Param::span("abandoned", "1500ms", "how long a writer can keep a file open before the leader ends the write"),
 ];

@@ -198,7 +198,8 @@ impl Front {
             let mut places = places(version.chunk, self.config.names, ctx.nodes()).cycle().skip(tries);
             places.next().into_iter().for_each(|server| ctx.send(server, Msg::Fetch(version)));
         }
-        ctx.set_timer(Timer::Retry(id), self.config.retry);
+        // A retry discards late responses, so the wait must come to exceed any round trip.
+        ctx.set_timer(Timer::Retry(id), self.config.retry.times(1 << tries.min(10)));
         self.answer_if_fetched(id, ctx);
     }
 
