@@ -1,6 +1,8 @@
 //! The service that the clients of a run received, and the bounds that a scenario sets on it.
 
 mod sample;
+#[cfg(test)]
+mod tests;
 
 use std::fmt;
 
@@ -38,16 +40,23 @@ pub struct Outage {
     /// How long it lasted.
     pub duration: Span,
     affects: Affected,
+    /// The longest part of it in which no operation of any kind succeeded. Older shards have none.
+    #[serde(default)]
+    total: Span,
 }
 
 impl fmt::Display for Outage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let noun = match self.affects {
-            Affected::All => "operation",
-            Affected::Writes => "write",
-            Affected::Reads => "read",
-        };
-        write!(f, "no {noun} succeeded for {}, from {}", brief(self.duration), brief(self.start.since(Instant::ZERO)))
+        let (duration, start) = (brief(self.duration), brief(self.start.since(Instant::ZERO)));
+        let noun = if self.affects == Affected::Reads { "read" } else { "write" };
+        if self.affects == Affected::All || brief(self.total) == duration {
+            write!(f, "total outage of {duration}, from {start}")
+        } else if self.total.times(2) > self.duration {
+            // The last requests of the other kind end a little later, and its first ones earlier.
+            write!(f, "total outage of {} ({duration} for {noun}s), from {start}", brief(self.total))
+        } else {
+            write!(f, "no {noun} succeeded for {duration}, from {start}")
+        }
     }
 }
 
@@ -101,6 +110,8 @@ pub struct Waits {
     /// For each request, the time until its client's next success.
     lengths: Vec<Span>,
     longest: Outage,
+    /// The longest total outage since each class last succeeded. Indexed by [`Affected`].
+    totals: [Span; 3],
     /// Whether neither a success nor a fault has ended the start-up.
     is_starting: bool,
     /// The end of the start-up, or zero until then. Waits count from this time.
@@ -149,7 +160,8 @@ impl Waits {
             dropped: 0,
             served: Instant::ZERO,
             lengths: Vec::new(),
-            longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All },
+            longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All, total: Span::ZERO },
+            totals: [Span::ZERO; 3],
             is_starting: true,
             started: Instant::ZERO,
             fastest: None,
@@ -241,8 +253,10 @@ impl Waits {
         state.waiter.succeed(now);
         let ending = if std::mem::take(&mut state.has_timed_out) { Ending::Retry } else { Ending::Success };
         self.served = now;
+        self.measure_total(now);
         for affects in [Affected::All, class] {
             self.measure_outage(affects, now, ending);
+            self.totals[affects as usize] = Span::ZERO;
             self.classes[affects as usize].succeed(now);
         }
     }
@@ -280,6 +294,7 @@ impl Waits {
 
     /// Ends all waits with the run.
     pub(crate) fn finish(&mut self, end: Instant) {
+        self.measure_total(end);
         for affects in [Affected::All, Affected::Writes, Affected::Reads] {
             self.measure_outage(affects, end, Ending::EndOfRun);
         }
@@ -295,11 +310,23 @@ impl Waits {
         self.lengths.iter_mut().for_each(|length| *length = fastest.max(*length));
     }
 
+    /// Adds the present total outage to the open waits of all classes.
+    #[inline]
+    fn measure_total(&mut self, now: Instant) {
+        let total = self.classes[Affected::All as usize].length(now);
+        for (longest, waiter) in self.totals.iter_mut().zip(&self.classes) {
+            if total > *longest {
+                *longest = total.min(waiter.length(now)).max(*longest);
+            }
+        }
+    }
+
     #[inline]
     fn measure_outage(&mut self, affects: Affected, now: Instant, ending: Ending) {
         let waiter = &self.classes[affects as usize];
         if let Some(start) = waiter.since().filter(|_| waiter.length(now) > self.longest.duration) {
-            self.longest = Outage { start, duration: waiter.length(now), affects };
+            self.longest =
+                Outage { start, duration: waiter.length(now), affects, total: self.totals[affects as usize] };
             self.ending = ending;
         }
     }
@@ -366,68 +393,4 @@ fn percentiles(spans: &[Span]) -> Option<[Span; 4]> {
     nanos.sort_unstable();
     let count = nanos.len();
     (count > 0).then(|| PERCENTILES.map(|(_, percent)| Span::nanos(nanos[(count * percent).div_ceil(100) - 1])))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Returns the longest outage and the waits of one client with a timeout of 2. Each letter is a
-    /// tick: a read, a write, a success, a failure, a dropped arrival, or `x` for a fault.
-    fn measure(timeline: &str) -> (u64, Vec<u64>) {
-        let (mut waits, client) = (Waits::new(1, Span::nanos(2)), ClientId::at(0));
-        for (now, letter) in (0..).map(Instant::nanos).zip(timeline.chars()) {
-            match letter {
-                'r' | 'w' => waits.request(client, letter == 'r', now),
-                's' => waits.succeed(client, now),
-                'f' => waits.fail(client, now),
-                'd' => waits.drop_arrival(now),
-                'x' => waits.end_startup(now),
-                _ => {}
-            }
-        }
-        waits.finish(Instant::nanos(timeline.len() as u64));
-        (waits.longest.duration.as_nanos(), waits.lengths.iter().map(|span| span.as_nanos()).collect())
-    }
-
-    #[test]
-    fn only_a_success_or_the_end_of_the_run_ends_a_wait() {
-        assert_eq!(measure("xw.f.w.s"), (6, vec![6, 2]));
-        assert_eq!(measure("xw.f.w.."), (7, vec![7, 3]));
-        assert_eq!(measure("xwfrs...wf").0, 9, "a read does not end the outage of writes");
-    }
-
-    #[test]
-    fn a_long_pause_counts_only_between_failures() {
-        assert_eq!(measure("xw.f....w.s"), (4, vec![4, 2]));
-        assert_eq!(measure("xw.f......."), (2, vec![2]));
-        assert_eq!(measure("xw.f....w.fws"), (11, vec![11, 4, 1]));
-    }
-
-    #[test]
-    fn a_dropped_arrival_waits_for_the_next_request() {
-        assert_eq!(measure("xwd.sw.s").1, [3, 5, 2]);
-        assert_eq!(measure("xwd..").1, [4, 3]);
-        assert_eq!(measure("xwsw.d.s.....").1, [1, 4, 2]);
-    }
-
-    #[test]
-    fn the_start_up_ends_with_the_first_success_or_fault() {
-        assert_eq!(measure("w...fw..sws"), (1, vec![1, 1]));
-        assert_eq!(measure("w...x...sws"), (4, vec![4, 1]));
-        assert_eq!(measure("w...fw.."), (8, vec![8, 3]), "the system never serves");
-    }
-
-    #[test]
-    fn no_wait_is_shorter_than_the_fastest_success() {
-        assert_eq!(measure("w..s").1, [3]);
-        assert_eq!(measure("w.....sw..sw").1, [3, 3, 3]);
-    }
-
-    #[test]
-    fn percentiles_use_the_nearest_rank() {
-        let spans = Vec::from_iter((1..=200).rev().map(Span::nanos));
-        assert_eq!(percentiles(&spans), Some([100, 180, 198, 200].map(Span::nanos)));
-        assert_eq!(percentiles(&[]), None);
-    }
 }

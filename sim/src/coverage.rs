@@ -61,6 +61,8 @@ pub enum Obstacle {
     Ignored,
     /// It is a membership change that was accepted, but was lost or did not finish.
     Unfinished,
+    /// It is a membership change that its recipient has given up.
+    Aborted,
 }
 
 impl fmt::Display for Obstacle {
@@ -73,6 +75,7 @@ impl fmt::Display for Obstacle {
             Obstacle::NoMessage => "no node sent a message of that type: check the spelling of `message`",
             Obstacle::Ignored => "the protocol ignored the command",
             Obstacle::Unfinished => "the members never changed, because the request was lost or did not finish",
+            Obstacle::Aborted => "the protocol aborted the membership change",
         })
     }
 }

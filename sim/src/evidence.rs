@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 
 use crate::coverage::Coverage;
+use crate::run_counts::RunsBy;
 
 /// A count of passing runs, or a requirement on their sum.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,6 +29,10 @@ pub enum EvidenceCounter {
     ObligationChecked,
     /// Those with a heal in which no client has observed a timely recovery.
     RecoveryUnobserved,
+    /// Those in which some node or client did not have to recover.
+    HasExemption,
+    /// Those that are *nothing tested* on their own. Only sweeps count them.
+    NothingTested,
     /// Set if the workload and the checks must complete in some run.
     RequiresCompletion,
     /// Set if a fault must have an effect in some run.
@@ -49,6 +54,8 @@ impl EvidenceCounter {
             Self::HasStop => "evidence\thas-stop",
             Self::ObligationChecked => "evidence\tobligation-checked",
             Self::RecoveryUnobserved => "evidence\trecovery-unobserved",
+            Self::HasExemption => "evidence\thas-exemption",
+            Self::NothingTested => "evidence\tnothing-tested",
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
             Self::NeedsClockFault => "evidence\tneeds-clock-fault",
@@ -58,10 +65,11 @@ impl EvidenceCounter {
     /// Removes the counts of a run that turns out not to have passed.
     pub fn withdraw(coverage: &mut Coverage) {
         use EvidenceCounter::*;
-        let phases = [HasWorkload, WorkloadCompleted, HasFinalChecks, FinalChecksCompleted];
+        let phases = [HasWorkload, WorkloadCompleted, HasFinalChecks, FinalChecksCompleted, HasExemption];
         for counter in [Passed, FaultActed, HasStop, ObligationChecked, RecoveryUnobserved].into_iter().chain(phases) {
             coverage.milestones.remove(counter.key());
         }
+        coverage.milestones.retain(|key, _| !key.starts_with(RunsBy::Exemption.prefix()));
     }
 
     /// Returns whether it counts every passing run, and at least one.

@@ -33,6 +33,7 @@ mod growth;
 mod hosted_workload;
 mod network;
 mod queue;
+mod run_counts;
 mod size;
 mod slab;
 mod timers;

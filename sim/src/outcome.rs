@@ -55,6 +55,8 @@ pub struct Diagnosis {
     pub repetitions: u64,
     /// The waits of the clients. `None` for a custom [`Runner`](crate::protocol::Runner).
     pub waits: Option<Arc<Waits>>,
+    /// The commands that nodes have ignored or aborted, in order.
+    pub dropped_commands: Vec<DroppedCommand>,
     /// The estimated cost of a run of programs and of its control runs, in events.
     pub cost: u64,
     /// The machines of programs on which a property has held, each with the last such time.
@@ -65,6 +67,19 @@ pub struct Diagnosis {
     pub unflushed: Vec<NodeId>,
     /// After a pass: the requests and the test results of programs, in a type of their runtime.
     pub requests: Option<Arc<dyn Any + Send + Sync>>,
+}
+
+/// An operator's command that was not carried out.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DroppedCommand {
+    /// The time of the refusal.
+    pub at: Instant,
+    /// The type of its fault.
+    pub kind: &'static str,
+    /// The node that has given it up after accepting it. `None` if its recipient has ignored it.
+    pub aborted_by: Option<NodeId>,
+    /// The change of the scenario that would let it take effect.
+    pub remedy: &'static str,
 }
 
 /// Clock faults that precede a violation without excusing it.

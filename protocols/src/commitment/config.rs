@@ -142,7 +142,7 @@ const UNTIMELY: &[&str] = &[
 /// Returns what in a plan breaks the assumption of three-phase commit that a node that is up
 /// answers in time (Recovery §7).
 pub(super) fn untimely(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamError)> {
-    if args.flag("any-fault") {
+    if args.flag("any-fault") || plan.checks_beyond_assumptions() {
         return Vec::new();
     }
     let help = "set `any-fault = true` in `[three-phase]` to run it anyway";

@@ -39,8 +39,10 @@ impl<S: Spec> Dynamo<S> {
         members.dedup();
         // The latest ring may not be in force yet, and is about to replace the one that is.
         let latest = self.latest();
-        if members.len() < self.config.replicas || members == latest.members {
-            return;
+        if members.len() < self.config.replicas {
+            return ctx.ignore_command("name at least as many `members` as there are `replicas` in [dynamo]");
+        } else if members == latest.members {
+            return ctx.ignore_command(crate::shared::commands::NEEDS_OTHER_MEMBERS);
         }
         let epoch = Epoch { number: latest.epoch.number + 1, by: ctx.me() };
         self.adopt(&Ring { epoch, members }, ctx);

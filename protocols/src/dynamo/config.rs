@@ -175,11 +175,15 @@ pub(super) fn unservable(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamEr
     let mut errors = ring::unservable(args, plan);
     let Ok(config) = Config::from_args(args) else { return errors };
     let under_way = under_way::longest(plan);
-    if let Some(grace) = config.tombstone_grace.filter(|&grace| grace <= under_way) {
+    if let Some(grace) = config.tombstone_grace.filter(|&grace| grace <= under_way && !plan.checks_beyond_assumptions())
+    {
         let message = format!(
             "a grace period of {grace} is too short: an old version can be in flight for {under_way} and reappear after its tombstone is collected"
         );
-        errors.push(("tombstone-grace", ring::error(message, format!("use more than {under_way}"))));
+        errors.push((
+            "tombstone-grace",
+            ring::error(message, format!("use more than {under_way}; {}", crate::shared::params::RUN_ANYWAY)),
+        ));
     }
     if let Some(heal) = plan.heal {
         let rounds = config.rounds(plan.nodes);

@@ -21,7 +21,7 @@ protocol! {
     notation: "`18.n3` is a ballot: round 18 of n3; an epoch is a round",
     milestones: milestones::ALL,
     nodes: Paxos<Any>,
-    config: |args, plan| Config::from_args(args, plan.nodes),
+    config: |args, plan| Config::read(args, plan.nodes, plan.checks_beyond_assumptions()),
     misfits: Vec::new(),
     guarantees: [
         guarantee_if(Guarantee::StableLeader, hunt::STABLE_LEADER, hunt::stable_leader),

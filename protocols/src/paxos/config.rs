@@ -1,5 +1,7 @@
 //! The parameters in a scenario's `[paxos]` table, and the configuration made from them.
 
+use std::collections::BTreeSet;
+
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::time::{Ppm, Span};
@@ -9,7 +11,7 @@ use super::members::Configuration;
 use super::quorums::Sizes;
 use super::rules::{Paper, Rules};
 use crate::shared::compaction::SnapshotEvery;
-use crate::shared::params::{CHUNK, CLOCK_BOUND, election_errors, error, optional_count, written_count};
+use crate::shared::params::{CHUNK, CLOCK_BOUND, RUN_ANYWAY, election_errors, error, optional_count, written_count};
 
 /// `[paxos]`.
 pub static PARAMS: &[Param] = &[
@@ -109,7 +111,9 @@ pub struct Config {
     /// Number of first members.
     members: usize,
     /// The sizes of quorums, for any number of members.
-    pub(super) sizes: Sizes,
+    sizes: Sizes,
+    /// Whether the quorums of the two phases need not intersect.
+    may_be_unsafe: bool,
     /// None if the members never change.
     alpha: Option<u64>,
     pub(super) rules: &'static dyn Rules,
@@ -143,11 +147,20 @@ impl Config {
     /// # Errors
     /// Returns what does not fit together, by parameter.
     pub fn from_args(args: &Args, nodes: usize) -> Result<Config, Vec<(&'static str, ParamError)>> {
+        Config::read(args, nodes, false)
+    }
+
+    /// Like [`Config::from_args`], but can accept quorums that do not intersect.
+    pub(super) fn read(
+        args: &Args,
+        nodes: usize,
+        may_be_unsafe: bool,
+    ) -> Result<Config, Vec<(&'static str, ParamError)>> {
         let (election_timeout, heartbeat) = (args.spans("election-timeout"), args.span("heartbeat"));
         let duel = "proposers would duel forever";
         let mut errors = election_errors(election_timeout, heartbeat, duel, "one heartbeat can be lost");
         let members = written_count(args, "members").map_or(nodes, |count| nodes.min(count as usize));
-        match sizes(args, members) {
+        match sizes(args, members, may_be_unsafe) {
             Ok(sizes) if errors.is_empty() => Ok(Config {
                 election_timeout,
                 heartbeat,
@@ -166,6 +179,7 @@ impl Config {
                 chunk: args.count("chunk") as usize,
                 members,
                 sizes,
+                may_be_unsafe,
                 alpha: written_count(args, "alpha"),
                 rules: &Paper,
             }),
@@ -180,8 +194,13 @@ impl Config {
     /// Returns the first configuration of the cluster.
     pub(super) fn first(&self) -> Configurations {
         let members = NodeId::all(self.members).collect();
-        let first = Configuration::new(members, self.sizes).expect("the sizes fit the first members");
+        let first = self.configuration(members).expect("the sizes fit the first members");
         Configurations::new(first, self.alpha)
+    }
+
+    /// Returns these members with their quorums, if the sizes fit them.
+    pub(super) fn configuration(&self, members: BTreeSet<NodeId>) -> Option<Configuration> {
+        Some(Configuration::with_quorums(self.sizes.quorums(members.len(), self.may_be_unsafe)?, members))
     }
 
     /// Returns the same configuration with other rules.
@@ -191,7 +210,7 @@ impl Config {
 }
 
 /// Returns the sizes that are written, if there can be such quorums among this number of members.
-fn sizes(args: &Args, members: usize) -> Result<Sizes, (&'static str, ParamError)> {
+fn sizes(args: &Args, members: usize, may_be_unsafe: bool) -> Result<Sizes, (&'static str, ParamError)> {
     let written = |name| written_count(args, name).map(|size| size as usize);
     let sizes = match (written("phase1-quorum"), written("phase2-quorum")) {
         (None, None) => Sizes::Majorities,
@@ -200,7 +219,7 @@ fn sizes(args: &Args, members: usize) -> Result<Sizes, (&'static str, ParamError
         (Some(phase1), Some(phase2)) => Sizes::Both { phase1, phase2 },
     };
     let (name, message) = match sizes {
-        _ if sizes.among(members).is_some() => return Ok(sizes),
+        _ if sizes.quorums(members, may_be_unsafe).is_some() => return Ok(sizes),
         Sizes::Majorities => ("members", "there are no members".to_owned()),
         Sizes::Phase1(one) => ("phase1-quorum", format!("{members} members cannot form a phase 1 quorum of {one}")),
         Sizes::Phase2(two) => ("phase2-quorum", format!("{members} members cannot form a phase 2 quorum of {two}")),
@@ -211,7 +230,8 @@ fn sizes(args: &Args, members: usize) -> Result<Sizes, (&'static str, ParamError
             ("phase2-quorum", message)
         }
     };
-    let help = format!("each quorum must be at most {members}, and their sum must be at least {}", members + 1);
+    let mut help = format!("each quorum must be at most {members}, and their sum must be at least {}", members + 1);
+    help.extend(sizes.quorums(members, true).map(|_| format!("; {RUN_ANYWAY}")));
     Err((name, error(message, help)))
 }
 

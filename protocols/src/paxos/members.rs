@@ -28,6 +28,10 @@ impl Configuration {
         Some(Configuration { members, quorums })
     }
 
+    pub(super) fn with_quorums(quorums: Quorums, members: BTreeSet<NodeId>) -> Configuration {
+        Configuration { members, quorums }
+    }
+
     /// Returns the servers.
     pub fn members(&self) -> &BTreeSet<NodeId> {
         &self.members

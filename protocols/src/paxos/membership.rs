@@ -91,7 +91,7 @@ impl<S: Spec> Paxos<S> {
     /// is refused.
     pub(super) fn begin_reconfiguration(&mut self, members: &[NodeId], ctx: &mut Ctx<'_, Self>) {
         let members: BTreeSet<NodeId> = members.iter().copied().filter(|node| node.index() < self.nodes).collect();
-        let goal = Configuration::new(members, self.config.sizes);
+        let goal = self.config.configuration(members);
         if goal.is_none() {
             ctx.note("rejects a reconfiguration: the configured quorum sizes are invalid for that number of members");
         }

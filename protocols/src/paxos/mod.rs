@@ -62,13 +62,13 @@
 //!   servers. §3 does not ask for that. So a quorum that has accepted something knows, durably, why
 //!   it is one, and earlier servers can be switched off once α more slots are decided.
 //! - A reconfiguration names the sizes of the quorums with the members. Sizes that need not share a
-//!   server cannot be written.
+//!   server are accepted only with `beyond-assumptions` in `[check]`.
 //! - A leader proposes a reconfiguration only when it hears from quorums of its members. A newer
 //!   command replaces one that is not proposed yet.
 //! - A node whose disk has lost promises takes no part any more
 //!   ([`Role::Faulty`](NodeRole::Faulty)).
 
-use crate::shared::commands::{NEEDS_FOLLOWER, NEEDS_LEADER};
+use crate::shared::commands::{NEEDS_EXPIRED_LEASE, NEEDS_FOLLOWER, NEEDS_LEADER, NEEDS_MEMBER};
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{
     Cluster, Command, Ctx, LeaseReads, Milestone, Node, Observation, Op, Recovered, Role as NodeRole, VoterSet,
@@ -248,7 +248,12 @@ impl<S: Spec> Node for Paxos<S> {
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {
         match (command, &self.role) {
             // A node that has promised to follow a leader for a while has promised not to prepare.
-            (Command::Campaign, _) if self.keeps_to_leader(None, ctx) => {}
+            (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) if self.keeps_to_leader(None, ctx) => {
+                ctx.ignore_command(NEEDS_EXPIRED_LEASE)
+            }
+            (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) if !self.is_needed() => {
+                ctx.ignore_command(NEEDS_MEMBER)
+            }
             (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) => self.campaign(ctx),
             (Command::Transfer(to), Role::Leader(_)) => self.hand_over(*to, ctx),
             (Command::Reconfigure(members), Role::Leader(_)) => self.begin_reconfiguration(members, ctx),

@@ -71,6 +71,16 @@ impl Sizes {
             Sizes::Both { phase1, phase2 } => Quorums::new(nodes, phase1, phase2),
         }
     }
+
+    /// Like [`Sizes::among`], but can accept quorums that do not intersect.
+    pub(super) fn quorums(self, nodes: usize, may_be_unsafe: bool) -> Option<Quorums> {
+        match self {
+            Sizes::Both { phase1, phase2 } if may_be_unsafe => {
+                [phase1, phase2].iter().all(|size| (1..=nodes).contains(size)).then_some(Quorums { phase1, phase2 })
+            }
+            _ => self.among(nodes),
+        }
+    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use super::{hunt, milestones, swarm};
 use crate::shared::tables::protocol;
 
 fn convergence_obstacle(args: &Args, plan: &Plan) -> Option<String> {
-    let needed = Config::from_args(args).ok()?.repair_time(plan.nodes);
+    let needed = Config::of_scenario(args, plan).ok()?.repair_time(plan.nodes);
     (plan.heal?.within < needed)
         .then(|| format!("anti-entropy needs {needed} after the heal; raise `duration`, and any `within` in [heal]"))
 }
@@ -26,7 +26,7 @@ protocol! {
     notation: "`12@c3#7` is a tag: position 12 in a key's write order, assigned to the write c3#7",
     milestones: milestones::ALL,
     nodes: RingNode,
-    config: |args, plan| Config::from_args(args).map(|config| config.for_plan(plan)),
+    config: |args, plan| Config::of_scenario(args, plan),
     misfits: unservable(args, plan),
     kinds: [
         numbered_target("replicas(kN)", "the replicas of key N; during a transfer, the old and the new ones"),

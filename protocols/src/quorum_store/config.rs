@@ -13,6 +13,7 @@ use super::placement::rendezvous::Rendezvous;
 use super::placement::ring::Ring;
 use super::placement::{Member, Placement, Rack};
 use super::rules::{Paper, Rules};
+use crate::shared::params::RUN_ANYWAY;
 
 /// The parameters of `[ring]`.
 pub static PARAMS: &[Param] =
@@ -94,7 +95,8 @@ pub(crate) const COMPARE: Param = Param {
 
 /// The configuration of a node.
 ///
-/// Guarantees: R + W > N, R and W are at most N, and no wait is zero.
+/// Guarantees: R and W are at most N, and no wait is zero. R + W > N, unless the scenario checks
+/// beyond the assumptions.
 #[derive(Clone, Copy, Debug)]
 pub struct Config {
     pub(super) replicas: usize,
@@ -171,6 +173,15 @@ impl Config {
     /// # Errors
     /// Returns the values that contradict each other, by parameter.
     pub fn from_args(args: &Args) -> Result<Config, Vec<(&'static str, ParamError)>> {
+        Config::read(args, false)
+    }
+
+    /// Builds the configuration for a plan, which may allow quorums that do not intersect.
+    pub(super) fn of_scenario(args: &Args, plan: &Plan) -> Result<Config, Vec<(&'static str, ParamError)>> {
+        Config::read(args, plan.checks_beyond_assumptions()).map(|config| config.for_plan(plan))
+    }
+
+    fn read(args: &Args, may_be_unsafe: bool) -> Result<Config, Vec<(&'static str, ParamError)>> {
         let config = Config {
             replicas: args.count("replicas") as usize,
             read_quorum: args.count("read-quorum") as usize,
@@ -183,7 +194,7 @@ impl Config {
             recovery: None,
             rules: &Paper,
         };
-        let errors = config.errors();
+        let errors = config.errors(may_be_unsafe);
         if errors.is_empty() { Ok(config) } else { Err(errors) }
     }
 
@@ -203,14 +214,14 @@ impl Config {
         self.compare.1.times(2 * nodes as u64) + Span::secs(1)
     }
 
-    fn errors(&self) -> Vec<(&'static str, ParamError)> {
+    fn errors(&self, may_be_unsafe: bool) -> Vec<(&'static str, ParamError)> {
         let Config { replicas: n, read_quorum: r, write_quorum: w, .. } = *self;
         let mut errors = Vec::new();
-        if r + w <= n {
+        if r + w <= n && !may_be_unsafe {
             let message =
                 format!("a read quorum of {r} and a write quorum of {w} might not intersect among {n} replicas");
             let help = format!(
-                "R + W > N is required: use a read quorum of at least {}; to see smaller quorums fail, run `ring/small-quorums`, which subtracts one from each",
+                "R + W > N is required: use a read quorum of at least {}; {RUN_ANYWAY}",
                 (n + 1).saturating_sub(w)
             );
             errors.push(("read-quorum", error(message, help)));

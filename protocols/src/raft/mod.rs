@@ -117,7 +117,9 @@ use membership::Membership;
 use recovery::Persistent;
 use snapshot::Incoming;
 
-use crate::shared::commands::{NEEDS_FOLLOWER, NEEDS_LEADER, NEEDS_OTHER_VOTER};
+use crate::shared::commands::{
+    NEEDS_EXPIRED_LEASE, NEEDS_FOLLOWER, NEEDS_LEADER, NEEDS_MEMBER, NEEDS_NO_TRANSFER, NEEDS_OTHER_VOTER,
+};
 use crate::shared::compaction::SnapshotSize;
 use types::{DiskLossId, LogIndex, Msg, MsgOf, PieceOf, RecordOf, Snapshot, Term, Timer};
 
@@ -281,16 +283,30 @@ impl<S: Spec> Node for Raft<S> {
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {
         match (command, &self.role) {
             // A server that has promised not to vote has promised not to stand.
-            (Command::Campaign, _) if self.leases() && self.hears_a_leader(ctx) => {}
+            (Command::Campaign, _)
+                if self.leases() && self.hears_a_leader(ctx) && !matches!(self.role, Role::Leader(_)) =>
+            {
+                ctx.ignore_command(NEEDS_EXPIRED_LEASE)
+            }
+            (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) if !self.may_campaign() => {
+                ctx.ignore_command(NEEDS_MEMBER)
+            }
             (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) => self.campaign(ctx),
             (Command::Transfer(to), Role::Leader(_)) if *to == self.me || !self.configuration().is_voter(*to) => {
                 ctx.ignore_command(NEEDS_OTHER_VOTER)
+            }
+            (Command::Transfer(_), Role::Leader(leader)) if leader.transfer.is_some() => {
+                ctx.ignore_command(NEEDS_NO_TRANSFER)
             }
             (Command::Transfer(to), Role::Leader(_)) => self.begin_transfer(*to, ctx),
             (Command::Reconfigure(voters), Role::Leader(_)) => self.begin_reconfiguration(voters, ctx),
             (Command::Campaign, _) => ctx.ignore_command(NEEDS_FOLLOWER),
             (Command::Transfer(_) | Command::Reconfigure(_), _) => ctx.ignore_command(NEEDS_LEADER),
         }
+    }
+
+    fn learners(&self) -> Vec<NodeId> {
+        NodeId::all(self.nodes).filter(|&server| self.configuration().is_learner(server)).collect()
     }
 
     fn has_partial_snapshot(&self) -> bool {

@@ -22,6 +22,9 @@ pub(crate) fn written_count(args: &Args, name: &str) -> Option<u64> {
     args.get(name).map(|_| args.count(name))
 }
 
+/// The end of the help for a setting that is refused only because it is unsafe.
+pub(crate) const RUN_ANYWAY: &str = "to see what breaks, set `beyond-assumptions = true` in [check]";
+
 /// An error in a value whose place in the file the loader finds.
 pub(crate) fn error(message: impl Into<String>, help: impl Into<String>) -> ParamError {
     ParamError::new(0..0, message).help(help)

@@ -248,6 +248,8 @@ impl<S: Spec> Node for Synod<S> {
             self.touched = Touched::All;
             let all: Vec<Key> = self.decrees.keys().copied().collect();
             all.into_iter().for_each(|key| self.propose(key, ctx));
+            // This is void if the node has proposed a value.
+            ctx.ignore_command(crate::shared::commands::NEEDS_OPEN_DECREE);
         } else {
             ctx.ignore_command(UNSUPPORTED);
         }

@@ -175,6 +175,11 @@ impl Node for Zab {
         }
     }
 
+    fn learners(&self) -> Vec<NodeId> {
+        let Part::Server(server) = &self.part else { return Vec::new() };
+        NodeId::all(server.replica.config.replicas()).skip(server.replica.config.servers).collect()
+    }
+
     fn replicas(config: &Config, _: usize) -> BTreeSet<NodeId> {
         NodeId::all(config.servers).collect()
     }

@@ -46,7 +46,7 @@ pub(super) fn check(history: &History<AnyService>, plan: &Plan) -> Verdict {
         match first.get(&key) {
             None => drop(first.insert(key, (read, ret))),
             Some(&(other, expected)) if expected == ret => compared |= other.node != read.node,
-            Some(_) if plan.faults.iter().any(|fault| fault.permanent) => {
+            Some(_) if !plan.checks_beyond_assumptions() && plan.faults.iter().any(|fault| fault.permanent) => {
                 let why = "the nodes did not converge, but a permanent fault may have prevented that";
                 return Verdict::AssumptionExceeded(why.to_owned());
             }

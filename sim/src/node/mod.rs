@@ -205,6 +205,12 @@ pub trait Node: Sized + Clone + 'static {
         false
     }
 
+    /// Returns the non-voting nodes to which this node replicates its log while it leads. After the
+    /// heal, they must catch up like any member.
+    fn learners(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
+
     /// Handles a command of an operator. The default ignores it, for protocols that know no such
     /// command.
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {
@@ -431,3 +437,6 @@ pub type Electorate = VoterSet;
 
 /// The name of the milestone that carries the remedy of [`Ctx::ignore_command`].
 pub(crate) const IGNORED_COMMAND: &str = "ignored command";
+
+/// The name of the milestone that carries the remedy of [`Ctx::abort_reconfiguration`].
+pub(crate) const ABORTED_CHANGE: &str = "the abort of a membership change";

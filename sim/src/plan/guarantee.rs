@@ -20,6 +20,8 @@ pub const UNTIL: &str = "until in [clients]";
 pub const LEASES: &str = "leases in [check]";
 /// `leader-changes` in `[check]`.
 pub const LEADER_CHANGES: &str = "leader-changes in [check]";
+/// `beyond-assumptions` in `[check]`.
+const BEYOND_ASSUMPTIONS: &str = "beyond-assumptions in [check]";
 /// `disable` in `[check]`.
 const DISABLE: &str = "disable in [check]";
 /// `on-rejection` in `[clients]`.
@@ -29,7 +31,7 @@ pub const ON_REJECTION: &str = "on-rejection in [clients]";
 pub const CLIENT_KEYS: [(&str, &str); 2] = [("on-rejection", ON_REJECTION), ("until", UNTIL)];
 
 /// The keys of `[check]` that are stored in [`ClientPlan::mix`], each with its name there.
-pub const CHECK_KEYS: [(&str, &str); 7] = [
+pub const CHECK_KEYS: [(&str, &str); 8] = [
     ("isolation", ISOLATION),
     ("level", LEVEL),
     ("model", MODEL),
@@ -37,6 +39,7 @@ pub const CHECK_KEYS: [(&str, &str); 7] = [
     ("leases", LEASES),
     ("leader-changes", LEADER_CHANGES),
     ("disable", DISABLE),
+    ("beyond-assumptions", BEYOND_ASSUMPTIONS),
 ];
 
 /// The level that requires only convergence.
@@ -172,6 +175,12 @@ impl Plan {
     #[doc(hidden)]
     pub fn checks_leases(&self) -> bool {
         self.clients.mix.get(LEASES) == Some(&Value::Flag(true))
+    }
+
+    /// Returns whether a violation stands even if the run exceeds the protocol's assumptions.
+    #[doc(hidden)]
+    pub fn checks_beyond_assumptions(&self) -> bool {
+        self.clients.mix.get(BEYOND_ASSUMPTIONS) == Some(&Value::Flag(true))
     }
 
     /// Returns the number of leader changes that a recovered cluster may have, if it is limited.

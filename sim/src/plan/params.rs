@@ -246,6 +246,13 @@ pub static CHECK: &[Param] = &[
         doc: "the properties of programs that are not checked: assertion/ID, log/NAME or command/NAME",
     },
     Param {
+        name: "beyond-assumptions",
+        shape: Shape::Flag,
+        default: DefaultValue::Absent,
+        doc: "report a violation even if a fault outside the fault model explains it, and accept unsafe settings, such \
+             as quorums that do not intersect; off by default",
+    },
+    Param {
         name: "leases",
         shape: Shape::Flag,
         default: DefaultValue::Absent,

@@ -22,10 +22,12 @@ pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
 pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,
 };
+pub use crate::outcome::DroppedCommand;
 pub use crate::outcome::{Abort, ClockSuspect, Diagnosis, Outcome, Sighting};
 pub use crate::properties::{
     PROPERTY_CHECKS, PropertyEvent, PropertyKind, PropertyState, PropertySummary, split_property,
 };
+pub use crate::run_counts::{RunsBy, count_skipped_fault, skipped_faults};
 
 /// A line of a script, for any service.
 pub type Line = Scripted<Op>;

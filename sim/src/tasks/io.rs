@@ -45,11 +45,13 @@ pub(super) struct Shared<A: AsyncNode> {
 pub(crate) struct Mailbox<T> {
     arrived: RefCell<VecDeque<T>>,
     waiting: RefCell<Vec<Waker>>,
+    /// Whether a task has ever waited for an item.
+    pub(super) has_reader: Cell<bool>,
 }
 
 impl<T> Mailbox<T> {
     pub(crate) fn new() -> Self {
-        Mailbox { arrived: RefCell::default(), waiting: RefCell::default() }
+        Mailbox { arrived: RefCell::default(), waiting: RefCell::default(), has_reader: Cell::new(false) }
     }
 
     pub(crate) fn push(&self, item: T) {
@@ -67,6 +69,7 @@ impl<T> Mailbox<T> {
     }
 
     pub(crate) async fn take(&self) -> T {
+        self.has_reader.set(true);
         std::future::poll_fn(|cx| self.poll_take(cx)).await
     }
 }

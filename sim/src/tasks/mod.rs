@@ -273,6 +273,9 @@ impl<A: AsyncNode> Node for Tasks<A> {
     }
 
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {
+        if !self.shared.commands.has_reader.get() {
+            ctx.ignore_command("remove the fault, because no task of the node waits for operator commands");
+        }
         self.shared.commands.push(command.clone());
         self.go_on(ctx);
     }

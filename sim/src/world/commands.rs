@@ -1,12 +1,12 @@
 //! Delivers operator commands, and reports the faults that could not affect the protocol.
 
 use super::events::Availability;
-use super::liveness::Party;
 use super::nodes::Input;
 use super::{Core, Event};
 use crate::evidence::{Remark, RemarkClass};
 use crate::id::NodeId;
 use crate::node::{Cluster, Command, Role};
+use crate::outcome::DroppedCommand;
 use crate::run::{NeverStruck, Obstacle};
 use crate::sort::CompactSort;
 
@@ -35,6 +35,15 @@ pub(super) struct IssuedCommand {
     was_met: bool,
     /// Whether the members were those that it requested, at the next request or at the end.
     is_complete: bool,
+    /// The advice of the node that has given up its membership change.
+    abort_remedy: Option<&'static str>,
+}
+
+impl IssuedCommand {
+    /// A new leader may still complete a change that its predecessor has given up.
+    fn is_aborted(&self) -> bool {
+        self.abort_remedy.is_some() && !self.is_complete
+    }
 }
 
 impl Core<'_> {
@@ -51,6 +60,7 @@ impl Core<'_> {
             is_redundant: false,
             was_met: false,
             is_complete: false,
+            abort_remedy: None,
         });
         nodes.iter().for_each(|&node| self.push(self.now, Event::Command { node, command: index }));
     }
@@ -83,6 +93,26 @@ impl Core<'_> {
     pub(super) fn ignore_command(&mut self, index: usize, remedy: &'static str) {
         self.commands[index].remedy = Some(remedy);
         self.injector.withdraw_effect(self.commands[index].injected);
+        self.note_dropped_command(index, None, remedy);
+    }
+
+    /// Marks the latest membership change as aborted, with the requests that it has repeated.
+    #[cold]
+    pub(super) fn abort_reconfiguration(&mut self, node: NodeId, remedy: &'static str) {
+        let Some((latest, IssuedCommand { command, .. })) = self.accepted_reconfigurations().next_back() else {
+            return;
+        };
+        let requests = self.accepted_reconfigurations().rev();
+        let same = requests.take_while(|(_, issued)| issued.command == *command && !issued.is_complete);
+        for index in Vec::from_iter(same.map(|(index, _)| index)) {
+            self.commands[index].abort_remedy = Some(remedy);
+        }
+        self.note_dropped_command(latest, Some(node), remedy);
+    }
+
+    fn note_dropped_command(&mut self, index: usize, aborted_by: Option<NodeId>, remedy: &'static str) {
+        let kind = self.injector.injected()[self.commands[index].injected].kind;
+        self.diagnosis.dropped_commands.push(DroppedCommand { at: self.now, kind, aborted_by, remedy });
     }
 
     /// Returns the requests for a membership change that a node has accepted, with their indexes.
@@ -130,7 +160,7 @@ impl Core<'_> {
 
     /// Returns whether some fault has begun membership changes, but completed none.
     fn has_unfinished_change(&self) -> bool {
-        let begun = || self.commands.iter().filter(|issued| issued.has_changed_members);
+        let begun = || self.commands.iter().filter(|it| it.has_changed_members && !it.is_aborted());
         begun().any(|issued| !begun().any(|other| other.planned == issued.planned && other.is_complete))
     }
 
@@ -149,7 +179,7 @@ impl Core<'_> {
         if let Some((index, _)) = latest {
             self.commands[index].has_changed_members = true;
         }
-        self.recovery.rule.iter_mut().for_each(|rule| rule.advance(Party::Change, self.now));
+        self.note_change_step();
     }
 
     /// Returns the injected faults whose request has changed no member. Adds a remark if a
@@ -175,7 +205,8 @@ impl Core<'_> {
             Remark::new(RemarkClass::Gap, Remark::UNFINISHED_CHANGE, reason, CHANGE_REMEDY).add_to(&mut self.coverage);
         }
         let has_worked = |issued: &IssuedCommand| issued.has_changed_members || met == Some(issued.injected);
-        let lost = self.accepted_reconfigurations().filter(|(_, issued)| !has_worked(issued) || issued.is_redundant);
+        let lost =
+            self.accepted_reconfigurations().filter(|(_, it)| !has_worked(it) || it.is_redundant || it.is_aborted());
         lost.map(|(_, issued)| issued.injected).collect()
     }
 
@@ -189,7 +220,9 @@ impl Core<'_> {
         for (planned, fault) in self.plan.faults.iter().enumerate() {
             let mut own = self.commands.iter().filter(|issued| issued.planned == planned);
             let is_lost = |issued: &IssuedCommand| lost.contains(&issued.injected);
+            let abort = own.clone().filter(|issued| is_lost(issued)).find_map(|issued| issued.abort_remedy);
             let (reason, remedy) = match own.clone().find_map(|issued| issued.remedy) {
+                _ if let Some(remedy) = abort => (Obstacle::Aborted, remedy),
                 _ if own.clone().any(|issued| is_lost(issued) && !issued.is_redundant) => {
                     (Obstacle::Unfinished, CHANGE_REMEDY)
                 }

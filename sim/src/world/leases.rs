@@ -33,6 +33,7 @@ impl Core<'_> {
             return false;
         };
         let id = RequestId { op: OpId { seq: u32::MAX, ..self.operations.get(read).id }, attempt: 1 };
-        !self.has_clock_error_behind_lease(node, id.op) && nodes.reads_by_lease(self, node, id, read)
+        let is_excused = !self.plan.checks_beyond_assumptions() && self.has_clock_error_behind_lease(node, id.op);
+        !is_excused && nodes.reads_by_lease(self, node, id, read)
     }
 }

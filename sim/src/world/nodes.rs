@@ -134,6 +134,7 @@ pub(super) trait Nodes {
     // The queries of `Node`.
     fn storage(&self, node: NodeId) -> Option<&dyn Storage>;
     fn has_partial_snapshot(&self, node: NodeId) -> bool;
+    fn learners(&self, node: NodeId) -> Vec<NodeId>;
     fn is_aborted(&self, node: NodeId) -> bool;
     fn is_restored(&self, node: NodeId) -> bool;
     fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>>;

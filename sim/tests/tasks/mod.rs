@@ -55,6 +55,14 @@ fn run<A: AsyncNode<Service = Register>>(plan: &Plan, config: &A::Config, seed: 
 }
 
 #[test]
+fn a_command_that_no_task_reads_has_no_effect() {
+    let campaign = PlannedFault::new("campaign", &[("node", "n1")]).expect("a fault").at(Span::millis(100));
+    let run = run::<Quorum>(&Plan { faults: vec![campaign], ..plan() }, &Mistake::None, 0);
+    assert_eq!((run.coverage.faults, run.coverage.faults_acted), (1, 0));
+    assert_eq!(run.coverage.never_struck[0].reason, shaketable_sim::run::Obstacle::Ignored);
+}
+
+#[test]
 fn a_service_is_judged_like_any_other_sampled() {
     let plan = plan();
     let mut completed = 0;

@@ -7,6 +7,7 @@ mod connections;
 mod fault_triggers;
 mod faults;
 mod fork;
+mod learners;
 mod membership;
 mod own;
 mod progress;

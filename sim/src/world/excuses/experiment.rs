@@ -4,6 +4,7 @@
 //! that run is the result, and its trace and saved case show a failure within the fault model.
 
 use std::any::Any;
+use std::mem::take;
 use std::panic::{self, AssertUnwindSafe};
 
 use crate::faults::hosted::HOSTED_FAULTS;
@@ -11,7 +12,9 @@ use crate::faults::{FAULTS, InjectedFault, PlannedFault};
 use crate::outcome::{ClockSuspect, Diagnosis, Outcome};
 use crate::param::Value;
 use crate::plan::Plan;
+use crate::plan::guarantee::{CONVERGENCE, EVENTUAL};
 use crate::run::{Run, Verdict, Violation};
+use crate::run_counts::RunsBy;
 use crate::spec::Spec;
 
 use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
@@ -28,6 +31,8 @@ pub(in crate::world) struct Attempt<S: Spec> {
     run: Run<S>,
     diagnosis: Diagnosis,
     excuse: Option<Excuse>,
+    /// The signature of the property that has not held, if an assumption may be to blame.
+    broken: Option<String>,
     /// The panic that ended it, if the caller expects it to pass through. An excuse discards it.
     panic: Option<Box<dyn Any + Send>>,
 }
@@ -37,9 +42,21 @@ impl Core<'_> {
     pub(in crate::world) fn attempt<S: Spec>(mut self, drive: &mut dyn FnMut(&mut Self)) -> Attempt<S> {
         let (verdict, excuse, panic) = self.verdict_after(drive);
         let was_violated = matches!(verdict, Verdict::Violation(_));
+        let is_stalled = self.evidence.is_stalled_without_quorum;
+        let has_invariant = self.nodes.as_ref().is_some_and(|nodes| nodes.doc(CONVERGENCE).is_some());
         let (run, diagnosis) = self.finish(verdict);
         let excuse = excuse.filter(|_| was_violated || !matches!(run.verdict, Verdict::Violation(_)));
-        Attempt { run, diagnosis, excuse, panic }
+        let broken = match &run.verdict {
+            Verdict::Violation(violation) if excuse.is_some() => Some(violation.signature()),
+            Verdict::AssumptionExceeded(_) if is_stalled => Some("liveness/service".to_owned()),
+            // The checks of a history give up only on the convergence of the replicas.
+            Verdict::AssumptionExceeded(_) if excuse.is_none() => Some(match has_invariant {
+                true => format!("invariant/{CONVERGENCE}"),
+                false => format!("consistency/{EVENTUAL}"),
+            }),
+            _ => None,
+        };
+        Attempt { run, diagnosis, excuse, broken, panic }
     }
 
     fn verdict_after(
@@ -73,7 +90,10 @@ impl Core<'_> {
 }
 
 impl<S: Spec> Attempt<S> {
-    fn into_outcome(self) -> Outcome<S> {
+    fn into_outcome(mut self) -> Outcome<S> {
+        if let (Verdict::AssumptionExceeded(_), Some(signature)) = (&self.run.verdict, &self.broken) {
+            RunsBy::BrokenProperty.count(signature, &mut self.run.coverage);
+        }
         self.panic.map_or(Outcome { run: self.run, diagnosis: self.diagnosis }, |panic| panic::resume_unwind(panic))
     }
 
@@ -134,7 +154,12 @@ impl<S: Spec> Blueprint<'_, S> {
             }
         };
         again.diagnosis.repetitions = repetitions;
-        let why = excuse.why;
+        let why = match &first.run.verdict {
+            // The property of a panic is only its location.
+            Verdict::Violation(violation) if violation.check == "panic" => format!("{} (panic)", excuse.why),
+            Verdict::Violation(violation) => format!("{} ({})", excuse.why, violation.property),
+            _ => excuse.why,
+        };
         first.run.verdict = match &mut again.run.verdict {
             Verdict::Violation(violation) => {
                 violation.story.push(format!(
@@ -147,11 +172,12 @@ impl<S: Spec> Blueprint<'_, S> {
             }
             Verdict::Pass | Verdict::AssumptionExceeded(_) => Verdict::AssumptionExceeded(why),
         };
-        let waits = first.diagnosis.waits.take();
+        let (waits, dropped_commands) = (first.diagnosis.waits.take(), take(&mut first.diagnosis.dropped_commands));
         if let Some(exceeded) = waits.as_ref().and_then(|waits| waits.check(&plan, first.run.end)) {
             first.run.verdict = Verdict::Violation(exceeded);
         }
-        (first.panic, first.diagnosis) = (None, Diagnosis { repetitions, waits, ..Diagnosis::default() });
+        (first.panic, first.diagnosis) =
+            (None, Diagnosis { repetitions, waits, dropped_commands, ..Diagnosis::default() });
         (first, None)
     }
 }
@@ -160,6 +186,9 @@ impl Core<'_> {
     /// Returns whether this run is likely to be replaced by a repetition.
     fn may_be_excused(&self) -> bool {
         let plan = self.plan;
+        if plan.checks_beyond_assumptions() {
+            return false;
+        }
         let known = || FAULTS.iter().chain(HOSTED_FAULTS.iter().filter(|_| self.hosted.is_some()));
         let custom = |fault: &PlannedFault| known().all(|known| known.name != fault.kind.name);
         // For these programs, the run without clock faults only explains a violation.

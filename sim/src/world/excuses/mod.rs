@@ -5,6 +5,9 @@
 //! 2. The violation disappears when the run is repeated with these faults removed, or clamped to
 //!    the model. `experiment` repeats the run.
 //!
+//! With `beyond-assumptions` in `[check]`, nothing is excused, and a violation names the fault that
+//! meets the first condition.
+//!
 //! Removing a fault also changes the schedule, so a rare bug may not recur in the repetition. The
 //! first condition is therefore strict:
 //!
@@ -49,6 +52,8 @@ pub(super) struct Evidence {
     pub(super) claim: Option<String>,
     /// The faults that cost the cluster its quorum, if the run ended for that reason.
     pub(super) lost_quorum: Vec<usize>,
+    /// Whether clients were stalled at that time.
+    pub(super) is_stalled_without_quorum: bool,
     /// The power losses that undid file operations, each with its lines for a report.
     pub(super) power_losses: Vec<(Instant, Vec<String>)>,
     /// The time of the first that undid writes of a start-up.
@@ -97,6 +102,17 @@ impl Core<'_> {
     /// Returns an excuse for the verdict, if a fault qualifies. If only some of the wrong responses
     /// can be excused, replaces the verdict by the violation among the others.
     pub(super) fn find_excuse(&self, verdict: &mut Verdict) -> Option<Excuse> {
+        if !self.plan.checks_beyond_assumptions() {
+            return self.exceeded_assumption(verdict);
+        }
+        let excuse = self.exceeded_assumption(&mut verdict.clone())?;
+        if let (Verdict::Violation(violation), false) = (verdict, excuse.only_explains) {
+            violation.story.push(format!("outside the fault model: {}", excuse.why));
+        }
+        excuse.only_explains.then_some(excuse)
+    }
+
+    fn exceeded_assumption(&self, verdict: &mut Verdict) -> Option<Excuse> {
         let violation = match verdict {
             Verdict::Violation(violation) => violation.clone(),
             Verdict::AssumptionExceeded(why) => {
@@ -104,17 +120,11 @@ impl Core<'_> {
             }
             Verdict::Pass | Verdict::Inconclusive(_) => return None,
         };
-        let mut excuse = self
-            .claimed_excuse(&violation)
+        self.claimed_excuse(&violation)
             .or_else(|| self.disk_excuse(&violation))
             .or_else(|| self.degradation_excuse(&violation))
             .or_else(|| self.membership_excuse(&violation))
-            .or_else(|| self.clock_excuse(verdict))?;
-        if !excuse.only_explains {
-            // The property of a panic is only its location.
-            excuse.why += &format!(" ({})", if violation.check == "panic" { "panic" } else { &violation.property });
-        }
-        Some(excuse)
+            .or_else(|| self.clock_excuse(verdict))
     }
 
     /// Returns whether the protocol must avoid this violation despite the fault.

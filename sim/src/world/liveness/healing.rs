@@ -19,12 +19,14 @@ use petgraph::graph::DiGraph;
 
 use super::health::{Health, connected};
 use super::reachability::CutOff;
+use super::rule::Party;
 use crate::faults::hosted::Control;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Network;
 use crate::node::VoterSet;
 use crate::run::Verdict;
 use crate::sort::CompactSort;
+use crate::sorted::Set;
 use crate::time::Instant;
 use crate::world::Core;
 
@@ -44,6 +46,8 @@ pub(in crate::world) struct Healed {
     pub(super) commit: u64,
     /// The nodes that had to recover, once they have.
     pub(super) recovered: BTreeSet<NodeId>,
+    /// The nodes and clients that some check of the recovery has omitted.
+    pub(super) exempt: Set<Endpoint>,
     /// Whether an invariant that is checked after the heal has failed.
     pub(in crate::world) invariant_failed: bool,
     /// Whether permanent cuts left the leader without the other nodes that the service needs.
@@ -91,6 +95,7 @@ impl Core<'_> {
             applied: self.machines.iter().map(|machine| u64::from(machine.up) * machine.observation.applied).collect(),
             commit: commit.unwrap_or(0),
             recovered: BTreeSet::new(),
+            exempt: Set::new(),
             invariant_failed: false,
             service_blocked: false,
         });
@@ -119,9 +124,10 @@ impl Core<'_> {
         connected(&self.fit(health) - &healed.damaged, health.faulty_links().collect())
     }
 
-    /// Ends the run unless the healthy nodes are a quorum. Returns whether they are.
+    /// Ends the run unless the healthy nodes are a quorum. Returns whether it continues. Beyond the
+    /// assumptions, the clients' waits decide instead.
     pub(super) fn require_quorum(&mut self) -> bool {
-        let Some(healed) = &self.healed else { return true };
+        let Some(healed) = self.healed.as_ref().filter(|_| !self.plan.checks_beyond_assumptions()) else { return true };
         let (views, core) = (self.membership_views(), self.core_since(healed, &self.observed_health()));
         views.without_quorum(&core).inspect(|voters| self.on_lost_quorum(&core, voters)).is_none()
     }
@@ -166,6 +172,9 @@ impl Core<'_> {
             let story = format!("{gone} stopped working although no disk lost synced data, and {rest}");
             return self.fail("liveness", "service".to_owned(), vec![story]);
         }
+        let stalled = self.healed.iter().flat_map(|healed| self.stalled(healed.at));
+        let is_stalled = stalled.into_iter().any(|(party, _)| matches!(party, Party::Class { .. } | Party::Client(_)));
+        self.evidence.is_stalled_without_quorum = is_stalled;
         self.stop(Verdict::AssumptionExceeded(format!("{gone} cannot be relied on ({cause}), and {rest}")));
     }
 

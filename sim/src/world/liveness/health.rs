@@ -176,6 +176,19 @@ impl Core<'_> {
         self.health(has_acted)
     }
 
+    /// Grades the cluster for the past, apart from the delays of its environment.
+    pub(super) fn health_without_distances(&self) -> Health {
+        self.health(|one| has_acted(one) && !is_environment(one))
+    }
+
+    /// Returns the longest delay that the environment adds to a node or to one of its links. If the
+    /// delays spare no quorum, that is the longest of all.
+    pub(super) fn distance(&self, node: NodeId) -> Span {
+        let burdens = self.burdens(is_environment).into_iter();
+        let own = burdens.filter(|((from, to), ..)| [from, to].contains(&&Endpoint::Node(node)));
+        own.map(|(.., burden)| burden.latency).chain(self.normal_delay).max().unwrap_or_default()
+    }
+
     /// Returns the faults in force that degrade a node or a link.
     pub(in crate::world) fn degrading_faults(&self) -> Vec<usize> {
         // No protocol can be required to work if a round trip outlasts its timeout.

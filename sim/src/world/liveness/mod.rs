@@ -30,5 +30,4 @@ pub(super) use deadlock::Silence;
 pub(super) use healing::Healed;
 pub(super) use overtime::Recovery;
 pub(super) use progress::Progress;
-pub(super) use rule::Party;
 pub(super) use snapshot_loop::{MIN_JUMP, OutdatedSnapshots};

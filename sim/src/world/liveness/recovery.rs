@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 
 use super::healing::{Healed, describe_reachability, names};
 use super::rule::{Party, Rule};
-use crate::id::{ClientId, NodeId};
+use crate::evidence::EvidenceCounter;
+use crate::id::{ClientId, Endpoint, NodeId};
 use crate::node::{Cluster, Role, VoterSet};
+use crate::run_counts::RunsBy;
 use crate::time::{Instant, Span};
 use crate::wait::patience;
 use crate::world::Core;
@@ -86,13 +88,14 @@ impl Core<'_> {
 
     /// Ends the waits that are over or exempt. Returns the nodes that must recover.
     pub(super) fn release_waits(&mut self) -> BTreeSet<NodeId> {
-        let (Some(healed), Some(mut rule)) = (self.healed.clone(), self.recovery.rule.take()) else {
+        let (Some(mut healed), Some(mut rule)) = (self.healed.clone(), self.recovery.rule.take()) else {
             return BTreeSet::new();
         };
         let (views, health) = (self.membership_views(), self.observed_health());
         let core = self.core_since(&healed, &health);
         let cut_off = self.cut_off_from_leaders(&health, &core);
-        let members = healed.members.iter().copied().filter(|&node| views.all_include(node)).collect();
+        let voters = healed.members.iter().copied().filter(|&node| views.all_include(node));
+        let members = voters.chain(self.learners()).collect();
         let required = self.required_nodes(&healed, &health, &cut_off, &members);
         let is_due = rule.deadline().is_some_and(|(at, _)| at <= self.now);
         let reads_elsewhere = is_due && self.reads_only_outside(&core);
@@ -101,6 +104,7 @@ impl Core<'_> {
             if cut_off.has_client(client) || reads_elsewhere || (has_waited && !state.has_asked(&core, self.plan.nodes))
             {
                 rule.exempt(client, self.now);
+                healed.exempt.insert(Endpoint::Client(client));
             }
         }
         for (node, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
@@ -109,13 +113,41 @@ impl Core<'_> {
             if !(required.contains(&node) && (lags || (is_needed && !machine.up))) {
                 rule.release(Party::Node(node));
             }
+            if is_needed && !required.contains(&node) {
+                healed.exempt.insert(Endpoint::Node(node));
+            }
         }
         if self.awaited_change(&healed).is_none() {
             rule.release(Party::Change);
         }
         self.recovery.rule = Some(rule);
-        self.healed.iter_mut().for_each(|healed| healed.service_blocked = cut_off.blocks_service);
+        healed.service_blocked = cut_off.blocks_service;
+        self.healed = Some(healed);
         required
+    }
+
+    /// Returns the learners of the latest leader. A learner may not know that it is one, or that it
+    /// has been removed, so its own role proves nothing.
+    fn learners(&self) -> Vec<NodeId> {
+        let machines = NodeId::all(self.plan.nodes).zip(&self.machines);
+        let leaders = machines.filter(|(_, machine)| machine.up && machine.observation.role == Role::Leader);
+        let latest = leaders.max_by_key(|(_, machine)| machine.observation.epoch);
+        latest.map(|(leader, _)| self.nodes().learners(leader)).unwrap_or_default()
+    }
+
+    /// Records a step of a membership change. A learner's wait begins with the step that adds it.
+    pub(in crate::world) fn note_change_step(&mut self) {
+        let (Some(healed), Some(rule)) = (&self.healed, &mut self.recovery.rule) else { return };
+        let others = NodeId::all(self.plan.nodes).filter(|node| !healed.members.contains(node));
+        others.map(Party::Node).chain([Party::Change]).for_each(|party| rule.advance(party, self.now));
+    }
+
+    /// Counts the nodes and clients whose recovery a passing run has not checked.
+    pub(in crate::world) fn count_exemptions(&mut self) {
+        let name = |endpoint: &Endpoint| self.with_node_names(&endpoint.to_string());
+        let names = Vec::from_iter(self.healed.iter().flat_map(|healed| healed.exempt.iter().map(name)));
+        EvidenceCounter::HasExemption.count_if(!names.is_empty(), &mut self.coverage);
+        names.iter().for_each(|name| RunsBy::Exemption.count(name, &mut self.coverage));
     }
 
     /// Returns the two configurations of a requested membership change that is in progress, if all
@@ -171,6 +203,7 @@ impl Core<'_> {
             (0, 0) => "membership-change",
         };
         let symptom = match overdue {
+            Party::Class { .. } if classes.len() == 2 => "a total outage has not ended".to_owned(),
             Party::Class { is_read: true } => "no read has succeeded".to_owned(),
             Party::Class { is_read: false } => "no write has succeeded".to_owned(),
             Party::Client(client) => format!("no operation of {client} has succeeded"),

@@ -4,7 +4,7 @@
 //! it. But it acknowledges no new entry, and the cluster has lost a part of its fault tolerance.
 
 use super::health::{Grade, MILD_LOSS};
-use crate::id::NodeId;
+use crate::id::{Endpoint, NodeId};
 use crate::time::Instant;
 use crate::world::Core;
 
@@ -29,7 +29,7 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn note_large_advance(&mut self, node: NodeId, before: u64, applied: u64) {
-        let delay = self.plan.network.delay.longest() + self.normal_delay.unwrap_or_default();
+        let delay = self.plan.network.delay.longest() + self.distance(node);
         let round_trip = delay.times(2) + self.plan.disk.sync.longest();
         let machine = &mut self.machines[node.index()];
         // Large batches of a log follow each other within a round trip.
@@ -48,6 +48,16 @@ impl Core<'_> {
         };
     }
 
+    /// Returns whether a leader must keep replicating to a node. It may give up on one that it
+    /// hardly hears, but not on one that is merely distant.
+    fn is_well_connected(&self, node: NodeId) -> bool {
+        let health = self.health_without_distances();
+        self.plan.network.loss <= MILD_LOSS
+            && self.distance(node).times(4) <= self.patience()
+            && health.faulty_links().next().is_none()
+            && NodeId::all(self.plan.nodes).all(|node| health.node(node) == Grade::Healthy)
+    }
+
     /// Fails a finished run in which a healthy node is still in such a loop.
     pub(in crate::world) fn check_snapshot_loops(&mut self) {
         let Some(healed) = self.healed.as_ref().filter(|_| self.checks_liveness()) else { return };
@@ -56,21 +66,16 @@ impl Core<'_> {
             let series = machine.outdated_snapshots;
             series.count > MAX_OUTDATED && machine.observation.applied < series.commits
         };
-        let Some(node) = NodeId::all(self.plan.nodes).find(is_looping) else { return };
-        // A leader may give up on a follower that it hardly hears.
-        let health = self.observed_health();
-        let is_degraded = |node| health.node(node) != Grade::Healthy;
-        if self.plan.network.loss > MILD_LOSS
-            || health.faulty_links().next().is_some()
-            || NodeId::all(self.plan.nodes).any(is_degraded)
-        {
-            return;
-        }
+        let looping = NodeId::all(self.plan.nodes).filter(is_looping);
+        let (checked, exempt): (Vec<NodeId>, Vec<NodeId>) = looping.partition(|&node| self.is_well_connected(node));
+        let healed_at = healed.at;
+        self.healed.iter_mut().for_each(|healed| healed.exempt.extend(exempt.iter().copied().map(Endpoint::Node)));
+        let Some(&node) = checked.first() else { return };
         let OutdatedSnapshots { count, since, .. } = self.machines[node.index()].outdated_snapshots;
         let applied = self.machines[node.index()].observation.applied;
-        let (elapsed, commits) = (self.now.since(healed.at), self.coverage.commits);
+        let (elapsed, commits) = (self.now.since(healed_at), self.coverage.commits);
         let story = vec![
-            format!("the faults ended at {}; {elapsed} later {node} has not resumed replication", healed.at),
+            format!("the faults ended at {healed_at}; {elapsed} later {node} has not resumed replication"),
             format!("since {since}, it has received {count} snapshots or batches, each outdated on arrival"),
             format!("it has applied {applied} of {commits} committed entries"),
         ];

@@ -340,6 +340,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         N::hosted_fault_handler(self.config)
     }
 
+    fn learners(&self, node: NodeId) -> Vec<NodeId> {
+        self.processes[node.index()].state.as_deref().map(N::learners).unwrap_or_default()
+    }
+
     fn has_partial_snapshot(&self, node: NodeId) -> bool {
         self.processes[node.index()].state.as_ref().is_some_and(|state| state.has_partial_snapshot())
     }

@@ -27,7 +27,7 @@ pub(super) struct Rules {
     pub(in crate::programs) budget: Budget,
     /// `None` without a heal.
     pub(in crate::programs) quiet: Option<Quiet>,
-    /// Whether a fault outlasts the heal.
+    /// Whether a fault outlasts the heal, and so excuses replicas that do not converge.
     pub(super) permanent_fault: bool,
 }
 
@@ -51,7 +51,7 @@ impl Rules {
             isolation: Isolation::of(&plan.clients),
             budget: Budget { states: plan.check.states, bytes: plan.check.bytes },
             quiet,
-            permanent_fault: plan.faults.iter().any(|fault| fault.permanent),
+            permanent_fault: !plan.checks_beyond_assumptions() && plan.faults.iter().any(|fault| fault.permanent),
         }
     }
 
