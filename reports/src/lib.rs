@@ -119,6 +119,7 @@ pub use {
     results::service::{Configuration, ServiceFigures},
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
     text::ci::junit::outcomes_junit,
+    text::failure::BEYOND_ASSUMPTIONS,
     text::hunt::{closing::hunt_closing_text, finding::Synopsis, hunted_text_with, new_finding_text},
     text::needed_faults::needed_faults_text,
     text::replay::{brief_replay, replay_heading, replayed_with},

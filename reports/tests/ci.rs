@@ -276,7 +276,7 @@ fn what_had_no_turn_is_no_success() {
 }
 
 #[test]
-fn people_read_the_worst_last() {
+fn people_read_the_worst_first() {
     assert_eq!((good().exit().code(), bad().exit().code()), (0, 5));
     assert_snapshot!(ci_human(&good(), Style::Plain));
     assert_snapshot!(ci_human(&bad(), Style::Plain));

@@ -276,7 +276,7 @@ fn check_scenario(file: &Path, tables: Tables) -> Result<String, String> {
     note_stored_copies(&scenarios);
     let mut cases = Cases::new(Path::new("shaketable-out"), case_format::render, tables);
     let options = Options { threads: threads(None), deadline: None, fresh: None, interrupt: &NEVER };
-    let mut done = ci(&scenarios, &options, &mut cases, |_| {});
+    let (mut done, _) = ci(&scenarios, &options, &mut cases, |_| {});
     cases.draw(done.own.iter_mut().map(|examined| &mut examined.tested));
     let checklist = checklist(&scenarios);
     if done.exit() != Exit::Pass {

@@ -31,6 +31,7 @@ mod saved;
 #[path = "../../sim/tests/scale.rs"]
 mod scale;
 mod scenarios;
+mod seed_counts;
 mod seeing;
 mod selection;
 mod shards;

@@ -138,7 +138,7 @@ fn hints_name_the_intended_key_or_command() {
         ("[workload]", "`count` of clients"),
         ("[expect]\np99 = '1s'", "max-latency = { p99"),
         ("[network]\nloss = 0.05", "\"5%\""),
-        ("[ring]\nread-quorum = 1\nwrite-quorum = 1", "ring/small-quorums"),
+        ("[ring]\nread-quorum = 1\nwrite-quorum = 1", "beyond-assumptions"),
     ] {
         file(&directory, "s.toml", &format!("protocol = 'ring'\nnodes = 3\nduration = '2s'\n{text}"));
         expect(&directory, &[("run s.toml", 2, hint)]);

@@ -4,12 +4,11 @@ use super::format::{Axis, Cell, Head, Part, Plot, Section, Series, Table, Unit};
 use crate::results::histogram::Histogram;
 use crate::results::service::{MILLION, ServiceFigures, ratio};
 use crate::text::brief::FEW;
-use crate::text::service::{ABSENT, HEADS, ServiceTable};
+use crate::text::service::{ABSENT, HEADS, SPREAD, ServiceTable};
 use crate::text::summary::result;
 
 const LEGEND: &str = "p50 and p99 are the latency of all operations. Failover is the longest time without a leader \
-    in the median of the seeds that lost one, and outage the longest without a success in the median seed. \
-    ± is half the range of the middle 80% of the seeds.";
+    in the median of the seeds that lost one, and outage the longest without a success in the median seed.";
 
 pub(super) fn section(service: &ServiceTable<'_>) -> Option<Section> {
     service.rows.first()?;
@@ -27,7 +26,8 @@ pub(super) fn section(service: &ServiceTable<'_>) -> Option<Section> {
         table.rows.push(cells);
     }
     let mut parts = vec![Part::Table(table)];
-    parts.extend((!columns.is_empty()).then(|| Part::Text(LEGEND.to_owned())));
+    let spread = if service.is_comparison { format!(" Beside each figure is {SPREAD}.") } else { String::new() };
+    parts.extend((!columns.is_empty()).then(|| Part::Text(LEGEND.to_owned() + &spread)));
     // Hundreds of unrelated scenarios would make these unreadable.
     if service.is_comparison || service.rows.len() <= FEW {
         parts.extend(service.notes().iter().map(|note| Part::Text(format!("Note: {note}."))));

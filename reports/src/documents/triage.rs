@@ -140,7 +140,9 @@ fn reported_rows(triage: &Triage, scenario: &TriagedScenario) -> Vec<Row> {
 
 /// Returns a row for each check, from the scenario with the most informative result.
 fn check_rows(triage: &Triage, scenarios: &[&TriagedScenario]) -> Vec<Row> {
-    let rank = |result: &CheckResult| (*result == CheckResult::Violated, *result == CheckResult::Held);
+    let rank = |result: &CheckResult| {
+        (*result == CheckResult::Violated, matches!(result, CheckResult::Excused(..)), *result == CheckResult::Held)
+    };
     let mut best: Map<&str, (&Check, &CheckResult, &TriagedScenario)> = Map::new();
     for scenario in scenarios {
         for (check, result) in &scenario.checks {
@@ -152,7 +154,9 @@ fn check_rows(triage: &Triage, scenarios: &[&TriagedScenario]) -> Vec<Row> {
     let rows = best.into_values().map(|(check, result, scenario)| {
         let (result, why, run) = match result {
             CheckResult::Held => (PropertyResult::Held, "", scenario.passing.as_ref()),
-            CheckResult::NotChecked(why) => (PropertyResult::NotChecked(""), why.as_str(), None),
+            CheckResult::NotChecked(why) | CheckResult::Excused(why, _) => {
+                (PropertyResult::NotChecked(""), why.as_str(), None)
+            }
             CheckResult::Violated => {
                 (PropertyResult::Violated, "", counterexample(triage, scenario, &|name| check.covers(name)))
             }

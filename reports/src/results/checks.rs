@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use shaketable_sim::plan::guarantee::LEADER_STABILITY;
+use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::run::Coverage;
@@ -12,6 +14,7 @@ use shaketable_sim::sorted::Map;
 use super::service::Configuration;
 use super::statistics::Statistics;
 use super::summary::{Notice, Side, Tested};
+use crate::text::counted;
 
 /// A property that applies to a scenario.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -45,6 +48,8 @@ pub enum CheckResult {
     Held,
     /// A run violated it.
     Violated,
+    /// Only runs that exceeded an assumption have broken it. This describes them, and counts them.
+    Excused(String, u64),
     /// No run checked it, for this reason.
     NotChecked(String),
 }
@@ -57,6 +62,8 @@ pub struct Verdicts<'a> {
     pub violations: Vec<&'a str>,
     /// Whether a run was excused.
     pub excused: bool,
+    /// The signatures that those runs have broken, each with its number of runs.
+    pub broken: Vec<(&'a str, u64)>,
     /// Whether any operation completed.
     pub served: bool,
     /// Whether the passing runs [show a recovery](Verdicts::show_recovery).
@@ -82,22 +89,35 @@ impl<'a> From<&'a Tested> for Verdicts<'a> {
             passed: tested.seeds.ran > others,
             violations: own().map(|found| found.signature.as_str()).collect(),
             excused: tested.exceeded.is_some(),
+            broken: tested.excused_violations(),
             served: tested.coverage.completed_ops > 0,
             recovered: Verdicts::show_recovery(&tested.coverage),
         }
     }
 }
 
+/// Returns whether a violation is one of the property or check with this name. The bounds and the
+/// stability of the leader are listed on their own, so they are no part of `liveness`.
+pub(crate) fn covers(name: &str, signature: &str) -> bool {
+    let is_separate = BOUNDS.iter().any(|(_, bound)| *bound == signature)
+        || signature.strip_prefix("liveness/") == Some(LEADER_STABILITY);
+    signature.strip_prefix(name).is_some_and(|rest| rest.is_empty() || (rest.starts_with('/') && !is_separate))
+}
+
 impl Check {
     /// Returns whether a violation with this signature is one of this property.
     pub fn covers(&self, signature: &str) -> bool {
-        signature.strip_prefix(&self.name).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        covers(&self.name, signature)
     }
 
     /// Returns the result of the property in these runs.
     pub fn result(&self, runs: &Verdicts<'_>) -> CheckResult {
         if runs.violations.iter().any(|signature| self.covers(signature)) {
             return CheckResult::Violated;
+        }
+        if let seeds @ 1.. = runs.broken.iter().filter(|(name, _)| self.covers(name)).map(|(_, seeds)| seeds).sum() {
+            let why = format!("broken in {} that exceeded an assumption", counted(seeds, "seed"));
+            return CheckResult::Excused(why, seeds);
         }
         CheckResult::NotChecked(match (&self.skipped, self.stage, runs.violations.first()) {
             (Some(why), ..) => why.clone(),
@@ -171,11 +191,12 @@ impl Checklist {
     }
 
     pub(crate) fn configuration(&self, tested: &Tested) -> Option<&Configuration> {
-        self.configurations.get(&tested.name)
+        // The fresh seeds of `ci` have the same name as the scenario's own.
+        self.configurations.get(&tested.name).filter(|configuration| configuration.first_seed == tested.seeds.first)
     }
 
     pub(crate) fn outage(&self, tested: &Tested) -> Option<(u64, Outage)> {
-        self.outages.get(&tested.name).copied()
+        self.configuration(tested).and(self.outages.get(&tested.name)).copied()
     }
 
     pub(crate) fn statistics(&self, tested: &Tested) -> Option<&Statistics> {
@@ -201,6 +222,9 @@ impl Checklist {
         let one = |check: &Check| match check.result(&runs) {
             CheckResult::Held => json!({ "name": check.name, "result": "held", "why": null }),
             CheckResult::Violated => json!({ "name": check.name, "result": "violated", "why": null }),
+            CheckResult::Excused(why, seeds) => {
+                json!({ "name": check.name, "result": "not-checked", "why": why, "broken-seeds": seeds })
+            }
             CheckResult::NotChecked(why) => json!({ "name": check.name, "result": "not-checked", "why": why }),
         };
         self.of(tested).iter().map(one).collect()

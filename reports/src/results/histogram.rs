@@ -66,9 +66,9 @@ impl Histogram {
         self.cumulative().find(|(_, total)| *total >= rank).map(|(bound, _)| bound)
     }
 
-    /// Returns half of the range of the middle 80 %, if there are several values.
-    pub(crate) fn spread(&self) -> Option<u64> {
-        Some(self.percentile(90)?.saturating_sub(self.percentile(10)?) / 2).filter(|_| self.count() > 1)
+    /// Returns the range of the middle 80 %, if there are several values.
+    pub(crate) fn middle(&self) -> Option<(u64, u64)> {
+        self.percentile(10).zip(self.percentile(90)).filter(|_| self.count() > 1)
     }
 
     pub(crate) fn json(&self) -> Value {
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn a_spread_needs_two_values() {
-        assert_eq!(Histogram::of(vec![7]).spread(), None);
-        assert_eq!(Histogram::of(Vec::from_iter(1..=100)).spread(), Some(40));
+        assert_eq!(Histogram::of(vec![7]).middle(), None);
+        assert_eq!(Histogram::of(Vec::from_iter(1..=100)).middle(), Some((10, 90)));
     }
 }

@@ -21,19 +21,27 @@
 //! - `coverage`: all counters by name, and `faults-by-kind` with `struck` and `acted`
 //! - `unmet`: coverage goals that were missed, with `name`, `wanted` and `got`
 //! - `violations`: see below
-//! - `inconclusive` and `assumption-exceeded`: `seeds`, `first`, `why`
+//! - `inconclusive` and `assumption-exceeded`: `seeds`, `first`, `why`. The latter also has
+//!   `broke`, the number of its seeds for each signature
 //! - `nondeterministic`: `seeds`, `first`, `event`, `lines`, `reproduce`, and for programs `causes`
 //! - `never-struck`: planned faults that no run has injected, with `number`, `kind` and `reason`
+//! - `outcomes`, unless a violation is expected: the number of seeds that are `passed`, `violated`,
+//!   `assumption-exceeded`, `nothing-tested`, `inconclusive` and `nondeterministic`
 //! - `nodes-without-requests`, if there are any: each `node`, with the number of passing `seeds` in
 //!   which it received no request
 //! - `checks`: each property, with `name`, `result` (`held`, `violated` or `not-checked`) and `why`
+//!   - One that only seeds with an exceeded assumption have broken is `not-checked`, and has
+//!     `broken-seeds`.
 //!   - Those that programs report can also be `missed`, and have `kind`, `location`,
 //!     `satisfied-runs` and `violated-runs`.
 //! - `evidence`, if a run passed: `passing-runs`, `with-effective-faults`,
 //!   `with-completed-workload`, `with-final-checks`, `properties`, `evaluated-properties`, and
 //!   `gaps`, each with `kind`, `reason`, `remedy` and `prevents-pass`
+//! - `skipped-faults`, if there are any: `number`, `kind`, `reason` and `seeds`
+//! - `exempt`, if there are any: the number of passing runs for each node or client that did not
+//!   have to recover
 //! - `remarks`, if there are any: each with `class`, `kind`, `reason` and `remedy`
-//! - `longest-outage`, if clients ran: `seed`, `start`, `duration` and `affects`
+//! - `longest-outage`, if clients ran: `seed`, `start`, `duration`, `affects` and `total`
 //! - `settings`, with `--set`: each key, with its value as it was written
 //! - `service`, if clients ran: `runs`, `succeeded`, `failed`, `messages`, `timeout-bound-runs`,
 //!   `time-under-load`, `time-without-leader`, `unfinished-failovers`, `unfinished-outages`,
@@ -102,6 +110,7 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
         "nondeterministic": tested.wavering.as_ref().map(wavering),
         "never-struck": tested.coverage.never_struck,
     });
+    tested.add_seed_counts(&mut json);
     let unused = tested.coverage.nodes_without_requests();
     if !unused.is_empty() {
         let node = |(node, seeds)| value!({ "node": node, "seeds": seeds });

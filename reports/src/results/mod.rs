@@ -28,6 +28,7 @@ pub(crate) mod regressions;
 pub(crate) mod replay;
 pub(crate) mod replay_match;
 pub(crate) mod run_summary;
+pub(crate) mod seed_counts;
 pub(crate) mod service;
 pub(crate) mod shrink;
 pub(crate) mod shrink_table;

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{Availability, PERCENTILES, Successes, brief};
+use shaketable_sim::protocol::internal::{Availability, DroppedCommand, PERCENTILES, Successes, brief};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
@@ -94,6 +94,21 @@ impl RunSummary {
             ownership: owners.iter().map(|(lane, count)| (recording.lane(*lane).name.clone(), *count)).collect(),
             keys_moved: changes(recording, "keys-received").map(increase).fold(0, u64::saturating_add),
         }
+    }
+
+    /// Adds the commands that nodes have ignored or aborted to the timeline.
+    #[must_use]
+    pub fn with_dropped_commands(mut self, commands: &[DroppedCommand]) -> RunSummary {
+        let Some(timeline) = &mut self.timeline else { return self };
+        timeline.extend(commands.iter().map(|&DroppedCommand { at, kind, aborted_by, remedy }| {
+            let (kind, text) = match aborted_by {
+                Some(node) => ("aborted", format!("{node} aborts the membership change; {remedy}")),
+                None => ("ignored", format!("{kind} is ignored; {remedy}")),
+            };
+            Entry { at, kind, text, until: None }
+        }));
+        timeline.compact_sort_by_key(|entry| entry.at);
+        self
     }
 
     /// Returns labelled lines, with at most the last `entries` of the timeline.

@@ -163,6 +163,8 @@ pub struct Configuration {
     pub scenario: String,
     /// The overridden keys, with their values as the user wrote them.
     pub settings: Vec<(String, String)>,
+    /// The first of the seeds that the figures describe.
+    pub first_seed: u64,
     /// Empty without clients, or if a violation is expected.
     pub figures: ServiceFigures,
     /// The command that replays the seed with the longest outage or failover.

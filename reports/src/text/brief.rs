@@ -6,7 +6,7 @@ use shaketable_sim::sorted::Map;
 use crate::program::without_settings;
 use crate::results::checks::Checklist;
 use crate::results::summary::{Outcome, Summary, Tested, totals};
-use crate::text::summary::{HEADS, assemble, faint, line, numbers, plain, sentence, sum};
+use crate::text::summary::{assemble, heads, lines, numbers, plain, sentence, sum};
 use crate::text::{Cell, Style, Tint, counted, grouped, table};
 
 /// Maximum number of scenarios that get a line each.
@@ -57,7 +57,7 @@ fn overview(scenarios: &[Tested], style: Style) -> String {
     for scenario in scenarios.iter().filter(|scenario| scenario.seeds.ran > 0) {
         folders.get_or_default(split(&scenario.name).0).push(scenario);
     }
-    let mut rows: Vec<Vec<Cell>> = vec![HEADS.map(|head| faint(head.to_owned())).into()];
+    let mut rows = vec![heads(scenarios)];
     for (folder, within) in folders.iter() {
         let (simulated, coverage) = totals(within.iter().copied());
         let ran = within.iter().map(|scenario| scenario.seeds.ran).sum();
@@ -65,8 +65,8 @@ fn overview(scenarios: &[Tested], style: Style) -> String {
         row.extend(numbers(simulated, &coverage).map(plain));
         row.push(together(within));
         rows.push(row);
-        let wrong = within.iter().filter(|scenario| !is_quiet(scenario.outcome));
-        rows.extend(wrong.map(|scenario| line(format!("  {}", split(&scenario.name).1), scenario)));
+        let wrong = within.iter().filter(|scenario| !is_quiet(scenario.outcome) || scenario.has_other_outcomes());
+        rows.extend(wrong.flat_map(|scenario| lines(format!("  {}", split(&scenario.name).1), scenario)));
     }
     rows.push(sum(scenarios));
     table(&rows, style)
@@ -83,7 +83,7 @@ fn is_quiet(outcome: Outcome) -> bool {
 
 /// The result of all scenarios in a folder.
 fn together(within: &[&Tested]) -> Cell {
-    let all = |outcome| within.iter().all(|scenario| scenario.outcome == outcome);
+    let all = |outcome| within.iter().all(|scenario| scenario.outcome == outcome && !scenario.has_other_outcomes());
     let wrong = within.iter().filter(|scenario| !is_quiet(scenario.outcome)).count();
     let open = within.iter().filter(|scenario| scenario.outcome == Outcome::Unfinished).count();
     let (tint, text) = match (wrong, open) {

@@ -3,6 +3,7 @@
 use shaketable_sim::protocol::internal::Abort;
 
 use crate::program::command;
+use shaketable_sim::run::Obstacle;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Instant;
 
@@ -11,21 +12,18 @@ use crate::results::properties::is_missed;
 use crate::results::summary::{Found, Nondeterminism, Notice, Outcome, Side, Tested};
 use crate::text::report_block::{Block, add_divergence};
 use crate::text::summary::tint;
-use crate::text::{Style, Tint, counted, grouped};
+use crate::text::{Style, Tint, counted, grouped, visible};
+
+/// The help for a run that has exceeded an assumption.
+pub const BEYOND_ASSUMPTIONS: &str =
+    "to treat such runs as violations, add `--set check.beyond-assumptions=true`, or that key to the scenario";
 
 /// The blocks of one scenario. There are none if it is as expected, unless it ran `alone`.
 pub(crate) fn blocks(scenario: &Tested, alone: bool, style: Style) -> Vec<Block> {
     let mut blocks = Vec::new();
-    if let Some(notice) = &scenario.exceeded {
-        blocks.push(doubt(
-            scenario,
-            "assumption exceeded: a fault is outside the protocol's fault model",
-            notice,
-            style,
-        ));
-    }
+    blocks.extend(scenario.exceeded.as_ref().map(|notice| exceeded(scenario, notice, style)));
     if let Some(notice) = &scenario.inconclusive {
-        blocks.push(doubt(scenario, "inconclusive", notice, style));
+        blocks.push(inconclusive(scenario, notice, style));
     }
     blocks.extend(never_struck(scenario, style));
     blocks.extend(without_requests(scenario, style));
@@ -163,9 +161,10 @@ fn never_struck(scenario: &Tested, style: Style) -> Option<Block> {
         return None;
     }
     let mut block = Block::new(style);
+    let are_commands = faults.iter().all(|fault| fault.reason >= Obstacle::Ignored);
     block.title(
         Tint::Doubtful,
-        "never injected",
+        if are_commands { "without an effect" } else { "never injected" },
         &format!("{} in {}", counted(faults.len() as u64, "fault"), counted(scenario.seeds.ran, "seed")),
     );
     block.line("scenario", &scenario.name);
@@ -207,8 +206,24 @@ fn doubt(scenario: &Tested, title: &str, notice: &Notice, style: Style) -> Block
     let others =
         if notice.seeds == 1 { String::new() } else { format!(", first of {}", counted(notice.seeds, "seed")) };
     block.line("seed", &format!("{}{others}", notice.first));
-    let (why, reproduce) = notice.reason_and_command();
+    let (why, _) = notice.reason_and_command();
     block.lines("reason", &why.lines().map(str::to_owned).collect::<Vec<_>>());
+    block
+}
+
+fn exceeded(scenario: &Tested, notice: &Notice, style: Style) -> Block {
+    let mut block =
+        doubt(scenario, "assumption exceeded: a fault is outside the protocol's fault model", notice, style);
+    let broke = |(signature, seeds): (&str, u64)| {
+        format!("{} in {} of {}", visible(signature), grouped(seeds), counted(scenario.seeds.ran, "seed"))
+    };
+    block.lines("broke", &Vec::from_iter(scenario.excused_violations().into_iter().map(broke)));
+    block.line("help", BEYOND_ASSUMPTIONS);
+    block
+}
+
+fn inconclusive(scenario: &Tested, notice: &Notice, style: Style) -> Block {
+    let (mut block, (_, reproduce)) = (doubt(scenario, "inconclusive", notice, style), notice.reason_and_command());
     if notice.abort() == Some(Abort::CannotSimulate) {
         let trace = command(&format!("trace FILE --seed {} --full", notice.first));
         block.line("log", &format!("`{trace}` shows the programs' logs"));

@@ -22,6 +22,7 @@ pub mod columns;
 pub(crate) mod event_text;
 pub(crate) mod evidence;
 pub(crate) mod failure;
+mod first_screen;
 pub(crate) mod hunt;
 pub(crate) mod lanes;
 pub(crate) mod needed_faults;

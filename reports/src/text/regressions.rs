@@ -56,6 +56,13 @@ impl Checklist {
     /// [`regressions()`], with the cases that have used their stored settings.
     #[doc(hidden)]
     pub fn regressions(&self, regressions: &Regressions, style: Style) -> String {
+        let (mut parts, failures) = self.regression_parts(regressions, style);
+        parts.extend(failures);
+        parts.join("\n")
+    }
+
+    /// Returns the table with its conclusion, and the cases that are not as expected.
+    pub(super) fn regression_parts(&self, regressions: &Regressions, style: Style) -> (Vec<String>, Vec<String>) {
         let notes = regressions.cases.iter().filter_map(|case| self.stored_settings_note(case));
         let notes = notes.map(|note| style.paint(Tint::Doubtful, &note) + "\n").collect();
         let mut parts = vec![overview(&regressions.cases, style), notes];
@@ -63,9 +70,8 @@ impl Checklist {
         // The most serious case comes last.
         amiss.compact_sort_by_key(|case| case.exit().weight());
         parts.push(format!("{}\n", conclusion(regressions, amiss.len() as u64, style)));
-        parts.extend(amiss.into_iter().map(|case| block(case, style)));
         parts.retain(|part| !part.is_empty());
-        parts.join("\n")
+        (parts, amiss.into_iter().map(|case| block(case, style)).collect())
     }
 }
 

@@ -1,6 +1,8 @@
 //! The table of the service that clients received, with one row for each configuration.
 
-use super::cells::{faint, labelled, plain, result};
+use shaketable_sim::protocol::internal::skipped_faults;
+
+use super::cells::{faint, labelled, plain, result_lines, total_width, with_result};
 use super::columns::padded;
 use super::{Cell, Style, Tint, counted, grouped, table, visible, width};
 use crate::program::line_width;
@@ -15,6 +17,8 @@ const FAILOVER: usize = 5;
 
 pub(crate) const HEADS: [&str; 9] =
     ["succeeded", "ops/s", "p50", "p99", "messages/op", "failover", "max failover", "outage", "max outage"];
+
+pub(crate) const SPREAD: &str = "the middle 80% of the seeds: half their range (±), or the range if that is too wide";
 
 /// Stands for a figure or a setting that a row lacks.
 pub(crate) const ABSENT: &str = "-";
@@ -50,20 +54,25 @@ fn thousandths(value: u64) -> String {
 
 /// Returns the value and the spread for each of the [`HEADS`]. Either may be empty.
 pub(crate) fn cells(figures: &ServiceFigures) -> [(String, String); 9] {
-    let cell = |value: Option<u64>, spread: Option<u64>, write: fn(u64) -> String| {
-        (value.map(write).unwrap_or_default(), spread.map(|spread| format!("±{}", write(spread))).unwrap_or_default())
+    let cell = |value: Option<u64>, range: Option<(u64, u64)>, write: fn(u64) -> String| {
+        let spread = value.zip(range).map(|(value, (low, high))| match (high - low) / 2 {
+            half if half <= value => format!("±{}", write(half)),
+            _ => format!("{}..{}", write(low), write(high)),
+        });
+        (value.map(write).unwrap_or_default(), spread.unwrap_or_default())
     };
     let [failed, rate, p50, p99, messages] = figures.overall();
-    let [of_failed, of_rate, of_p50, of_p99, of_messages] = figures.by_seed.each_ref().map(|all| all.spread());
+    let [of_failed, of_rate, of_p50, of_p99, of_messages] = figures.by_seed.each_ref().map(|all| all.middle());
+    let succeeded = |failed| MILLION.saturating_sub(failed);
     [
-        cell(failed.map(|failed| MILLION.saturating_sub(failed)), of_failed, percentage),
+        cell(failed.map(succeeded), of_failed.map(|(low, high)| (succeeded(high), succeeded(low))), percentage),
         cell(rate, of_rate, |rate| decimal(rate, 1_000)),
         cell(p50, of_p50, duration),
         cell(p99, of_p99, duration),
         cell(messages, of_messages, thousandths),
-        cell(figures.failover.percentile(50), figures.failover.spread(), duration),
+        cell(figures.failover.percentile(50), figures.failover.middle(), duration),
         cell(figures.failover.percentile(100), None, duration),
-        cell(figures.outage.percentile(50), figures.outage.spread(), duration),
+        cell(figures.outage.percentile(50), figures.outage.middle(), duration),
         cell(figures.outage.percentile(100), None, duration),
     ]
 }
@@ -98,11 +107,18 @@ pub(crate) fn notes(tested: &Tested, figures: &ServiceFigures) -> Vec<String> {
         let runs = counted(figures.restored_quorums, "run");
         notes.push(format!("in {runs}, a permanent fault left no healthy quorum, so the heal ended it"));
     }
-    if !tested.violations.is_empty() && figures.runs() > 0 {
+    if (!tested.violations.is_empty() || tested.exceeded.is_some()) && figures.runs() > 0 {
         notes.push("the figures include runs with violations, which may end early".to_owned());
     }
-    if (1..tested.seeds.ran).contains(&figures.runs()) {
-        notes.push(format!("only {} of the seeds have figures", grouped(figures.runs())));
+    let (some, all) = (grouped(figures.runs()), grouped(tested.seeds.ran));
+    match (figures.runs(), skipped_faults(&tested.coverage).is_empty()) {
+        (0, false) => notes.push("there are no figures, because no seed had all the stated faults".to_owned()),
+        (0, true) => {}
+        (runs, _) if runs == tested.seeds.ran => {}
+        (_, false) => {
+            notes.push(format!("the figures describe the {some} of {all} seeds that had all the stated faults"))
+        }
+        (_, true) => notes.push(format!("only {some} of the seeds have figures")),
     }
     notes
 }
@@ -148,6 +164,9 @@ impl<'a> ServiceTable<'a> {
             table.add_key(head, &|row| row.settings.iter().find(|(own, _)| own == key).map(|(_, value)| value));
         }
         table.rows.retain(|row| is_comparison || row.configuration.figures.runs() > 0);
+        // A spread tells whether a difference between rows matters, and is noise otherwise.
+        let spreads = table.rows.iter_mut().flat_map(|row| &mut row.cells).filter(|_| !is_comparison);
+        spreads.for_each(|(_, spread)| spread.clear());
         table
     }
 
@@ -201,16 +220,15 @@ impl<'a> ServiceTable<'a> {
         }
         let columns = self.columns();
         let whole = self.grid(&columns, self.is_comparison);
-        let widest = |column: usize| whole.iter().map(|row| width(&row[column].text) + 3).max().unwrap_or(0);
         let (first, second) = columns.split_at(columns.partition_point(|&column| column < FAILOVER));
-        if second.is_empty() || (0..whole[0].len()).map(widest).sum::<usize>() - 3 <= line_width(WIDTH) {
+        if second.is_empty() || total_width(&whole) <= line_width(WIDTH) {
             return table(&whole, style);
         }
         table(&self.grid(first, self.is_comparison), style) + "\n" + &table(&self.grid(second, false), style)
     }
 
     /// The keys share the first cell, which gets its own line in a narrow terminal.
-    fn grid(&self, columns: &[usize], with_result: bool) -> Vec<Vec<Cell>> {
+    fn grid(&self, columns: &[usize], has_result: bool) -> Vec<Vec<Cell>> {
         let label = |values: &[String]| {
             let pad = |(index, value): (usize, &String)| {
                 let widths = self.rows.iter().map(|row| width(&row.values[index]));
@@ -219,21 +237,20 @@ impl<'a> ServiceTable<'a> {
             Vec::from_iter(values.iter().enumerate().map(pad)).join("  ").trim_end().to_owned()
         };
         let blank = || plain(String::new());
-        let line = |first: Cell, figure: &dyn Fn(usize) -> Cell, last: Cell| {
-            let mut line = Vec::from_iter((!self.keys.is_empty()).then_some(first));
-            line.extend(columns.iter().map(|&column| figure(column)));
-            line.push(if with_result { last } else { blank() });
-            line
+        let line = |first: Cell, figure: &dyn Fn(usize) -> Cell| {
+            let first = (!self.keys.is_empty()).then_some(first);
+            Vec::from_iter(first.into_iter().chain(columns.iter().map(|&column| figure(column))))
         };
-        let head = |column: usize| faint(HEADS[column].to_owned());
-        let mut grid = vec![line(faint(label(&self.keys)), &head, faint("result".to_owned()))];
+        let head = line(faint(label(&self.keys)), &|column| faint(HEADS[column].to_owned()));
+        let mut grid = with_result(vec![head], Vec::from_iter(has_result.then(|| faint("result".to_owned()))));
         for Row { tested, values, cells, .. } in &self.rows {
             let value =
                 |column: usize| plain(if cells[column].0.is_empty() { ABSENT } else { &cells[column].0 }.into());
-            grid.push(line(plain(label(values)), &value, result(tested)));
+            let mut lines = vec![line(plain(label(values)), &value)];
             if columns.iter().any(|&column| !cells[column].1.is_empty()) {
-                grid.push(line(blank(), &|column| faint(cells[column].1.clone()), blank()));
+                lines.push(line(blank(), &|column| faint(cells[column].1.clone())));
             }
+            grid.extend(with_result(lines, if has_result { result_lines(tested, true) } else { Vec::new() }));
         }
         grid
     }
@@ -256,8 +273,8 @@ impl<'a> ServiceTable<'a> {
     /// Returns the lines below the table.
     pub(crate) fn footer(&self, style: Style) -> String {
         let mut text = String::new();
-        if self.rows.iter().any(|row| row.configuration.figures.runs() > 1) {
-            text += &labelled(Tint::Faint, "spread", "± is half the range of the middle 80% of the seeds", style);
+        if self.rows.iter().flat_map(|row| &row.cells).any(|(_, spread)| !spread.is_empty()) {
+            text += &labelled(Tint::Faint, "spread", SPREAD, style);
         }
         if self.is_comparison {
             let seeds = |row: &Row<'_>| {
@@ -269,8 +286,11 @@ impl<'a> ServiceTable<'a> {
                 text += &format!("{}   {}\n", style.paint(Tint::Faint, "worst seed"), visible(command));
             }
         }
-        text.extend(self.notes().iter().map(|note| labelled(Tint::Doubtful, "note", note, style)));
-        text
+        text + &self.note_lines(style)
+    }
+
+    pub(crate) fn note_lines(&self, style: Style) -> String {
+        self.notes().iter().map(|note| labelled(Tint::Doubtful, "note", note, style)).collect()
     }
 }
 

@@ -1,5 +1,6 @@
 //! The result of a sweep for a terminal: one line for each scenario, their coverage and failures.
 
+use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::run::{Coverage, FaultCounts};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
@@ -10,9 +11,10 @@ use crate::results::summary::{Summary, Tested, totals};
 use crate::text::brief::FEW;
 use crate::text::cells::labelled;
 pub(crate) use crate::text::cells::{faint, plain, result, tint};
+use crate::text::cells::{result_lines, seeds, with_result};
 use crate::text::report_block::Block;
 use crate::text::service::ServiceTable;
-use crate::text::{Cell, Style, Tint, counted, failure, grouped, long_span, table, wrapped};
+use crate::text::{Cell, Style, Tint, counted, failure, first_screen, grouped, long_span, table, wrapped};
 
 /// Width of text, in columns. Tables may be wider.
 const WIDTH: usize = 110;
@@ -49,12 +51,20 @@ impl Checklist {
         parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
     }
 
+    /// Returns the default table. If no scenario has figures, it counts their work instead.
+    pub(super) fn results(&self, scenarios: &[Tested], style: Style) -> String {
+        first_screen::results(scenarios, self, style).unwrap_or_else(|| overview(scenarios, style))
+    }
+
     /// Returns the tables with a line for each scenario, and the result.
     fn by_scenario(&self, summary: &Summary, with_counters: bool, style: Style) -> (Vec<String>, String) {
         let scenarios = &summary.scenarios;
         let service = ServiceTable::new(scenarios, self);
-        let mut head = Vec::from_iter((with_counters || !service.is_comparison).then(|| overview(scenarios, style)));
-        head.push(service.text(style));
+        let mut head = Vec::from_iter(with_counters.then(|| overview(scenarios, style)));
+        head.push(match with_counters || service.is_comparison {
+            true => service.text(style),
+            false => self.results(scenarios, style),
+        });
         head.extend(with_counters.then(|| coverage(scenarios, style)));
         head.extend(scenarios.iter().filter_map(|tested| {
             let name = (scenarios.len() > 1).then(|| ("scenario", tested.name.clone()));
@@ -69,7 +79,10 @@ impl Checklist {
                 gaps.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style)).collect(),
             )
         } else {
-            let outages = super::evidence::outages(scenarios, self, style);
+            let outages = match with_counters || scenarios.len() == 1 {
+                true => super::evidence::outages(scenarios, self, style),
+                false => String::new(),
+            };
             (outages + &super::evidence::of_sweep(scenarios, style), gaps(scenarios, self, style))
         };
         head.push(service.footer(style) + &evidence + &unchecked);
@@ -110,12 +123,18 @@ pub(crate) fn gaps(scenarios: &[Tested], checklist: &Checklist, style: Style) ->
     text
 }
 
-/// The end of a sentence that counts the excused seeds. Empty if there are none.
-pub(crate) fn excused<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> String {
-    match scenarios.into_iter().filter_map(|tested| tested.exceeded.as_ref()).map(|notice| notice.seeds).sum() {
-        0 => String::new(),
-        seeds => format!("; assumption exceeded in {}", counted(seeds, "seed")),
+/// The end of a sentence that counts the seeds which no good result reveals. It may be empty.
+pub(crate) fn uncounted<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> String {
+    let (mut exceeded, mut untested) = (0, 0);
+    for tested in scenarios {
+        exceeded += tested.exceeded.as_ref().map_or(0, |notice| notice.seeds);
+        untested += if tested.outcome.is_good() { EvidenceCounter::NothingTested.get(&tested.coverage) } else { 0 };
     }
+    let parts = [("assumption exceeded", exceeded), ("nothing tested", untested)].into_iter();
+    parts
+        .filter(|(_, seeds)| *seeds > 0)
+        .map(|(what, seeds)| format!("; {what} in {}", counted(seeds, "seed")))
+        .collect()
 }
 
 /// The failures, the most serious last.
@@ -127,24 +146,29 @@ fn ending(summary: &Summary, style: Style) -> impl Iterator<Item = String> {
 }
 
 /// The table's columns.
-pub(crate) const HEADS: [&str; 7] = ["scenario", "seeds", "simulated", "operations", "events", "faults", "result"];
+pub(crate) fn heads(scenarios: &[Tested]) -> Vec<Cell> {
+    let are_effective = scenarios.iter().all(|tested| tested.coverage.faults_acted == tested.coverage.faults);
+    let faults = if are_effective { "faults" } else { "effective faults" };
+    ["scenario", "seeds", "simulated", "operations", "events", faults, "result"]
+        .map(|head| faint(head.to_owned()))
+        .into()
+}
 
 /// A table with one line for each scenario.
 pub(crate) fn overview(scenarios: &[Tested], style: Style) -> String {
-    let mut rows = vec![HEADS.map(|head| faint(head.to_owned())).into()];
-    rows.extend(scenarios.iter().map(|scenario| line(scenario.name.clone(), scenario)));
+    let mut rows = vec![heads(scenarios)];
+    rows.extend(scenarios.iter().flat_map(|scenario| lines(scenario.name.clone(), scenario)));
     if scenarios.len() > 1 {
         rows.push(sum(scenarios));
     }
     table(&rows, style)
 }
 
-/// The table's line for a scenario.
-pub(crate) fn line(name: String, scenario: &Tested) -> Vec<Cell> {
+/// The table's lines for a scenario.
+pub(crate) fn lines(name: String, scenario: &Tested) -> Vec<Vec<Cell>> {
     let mut row = vec![plain(name), plain(seeds(scenario))];
     row.extend(numbers(scenario.simulated, &scenario.coverage).map(plain));
-    row.push(result(scenario));
-    row
+    with_result(vec![row], result_lines(scenario, false))
 }
 
 /// The table's last line: all scenarios together.
@@ -155,13 +179,6 @@ pub(crate) fn sum(scenarios: &[Tested]) -> Vec<Cell> {
     row.extend(numbers(simulated, &coverage));
     row.push(String::new());
     row.into_iter().map(faint).collect()
-}
-
-fn seeds(scenario: &Tested) -> String {
-    match (scenario.seeds.ran, scenario.seeds_wanted()) {
-        (ran, wanted) if ran == wanted => grouped(ran),
-        (ran, wanted) => format!("{} of {}", grouped(ran), grouped(wanted)),
-    }
 }
 
 pub(crate) fn numbers(simulated: Span, coverage: &Coverage) -> [String; 4] {
@@ -204,7 +221,7 @@ pub(crate) fn coverage(scenarios: &[Tested], style: Style) -> String {
 /// The result in one sentence.
 pub(crate) fn sentence(summary: &Summary) -> (Tint, String) {
     let (tint, text) = outcome_sentence(summary);
-    (tint, text + &excused(&summary.scenarios))
+    (tint, text + &uncounted(&summary.scenarios))
 }
 
 fn outcome_sentence(summary: &Summary) -> (Tint, String) {
@@ -220,7 +237,7 @@ fn outcome_sentence(summary: &Summary) -> (Tint, String) {
         0 => (Tint::Doubtful, "no scenario ran".to_owned()),
         1 if good == 1 => (Tint::Good, "as expected".to_owned()),
         1 => {
-            let Cell { text, tint } = result(&summary.scenarios[0]);
+            let Cell { text, tint } = result_lines(&summary.scenarios[0], false).swap_remove(0);
             (tint, format!("not as expected: {text}"))
         }
         _ if good == all => (Tint::Good, format!("all {scenarios} as expected")),

@@ -3,8 +3,8 @@
 use serde_json::Value;
 use std::sync::Arc;
 
-use shaketable_reports::{Expects, Faithful, Left, Matches, Past, Replayed, Share};
-use shaketable_sim::protocol::internal::Waits;
+use shaketable_reports::{Expects, Faithful, Judgement, Left, Matches, Past, Replayed, Share};
+use shaketable_sim::protocol::internal::{DroppedCommand, Waits};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_verdicts::fix::{Conclusion, Replay};
@@ -32,6 +32,7 @@ pub(crate) struct Comparison {
     /// shrunk case with its recovery bound.
     pub(crate) found: Option<Scenario>,
     pub(crate) waits: Option<Arc<Waits>>,
+    pub(crate) dropped_commands: Vec<DroppedCommand>,
     /// The result of the search, if there was one.
     pub(crate) searched: Option<Conclusion>,
 }
@@ -42,9 +43,10 @@ pub(crate) struct Comparison {
 /// The second run leaves the outputs that are `wanted` in the cache.
 pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Outputs) -> Comparison {
     let mut comparison = compare_runs(runner, subject, seed, wanted);
-    // The present sources may have the bug.
+    // The present sources or settings may have the bug.
     let stale = subject.scenario.recorded.as_ref().and_then(|recorded| recorded.standing.stale_image.clone());
-    if let Some(reason) = stale.filter(|_| comparison.replayed.verdict == Verdict::Pass) {
+    let lost = || subject.scenario.lost_origin().filter(|_| comparison.replayed.judgement() == Judgement::Holds);
+    if let Some(reason) = stale.or_else(lost).filter(|_| comparison.replayed.verdict == Verdict::Pass) {
         comparison.replayed.verdict = Verdict::Inconclusive(reason);
     }
     comparison
@@ -74,7 +76,8 @@ fn compare_runs(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Ou
         past(scenario, recorded, faithful(scenario, recorded, &attempt.run), left)
     });
     let replayed = describe(subject, &attempt.run, attempt.deterministic, past);
-    Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None, waits: attempt.waits, searched: None }
+    let Attempt { run, cause, waits, dropped_commands, .. } = attempt;
+    Comparison { replayed, run, cause, found: None, waits, dropped_commands, searched: None }
 }
 
 /// Returns whether the run of a case of programs is checked without booting them again: it equals
@@ -116,7 +119,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
         found.plan.faults = found.as_struck(&attempt.run.applied);
     }
     let subject = Subject::own(found.as_ref().unwrap_or(case));
-    let Attempt { run, cause, waits, .. } = attempt;
+    let Attempt { run, cause, waits, dropped_commands, .. } = attempt;
     let repeat = || {
         if !case.protocol.hosted {
             return subject.twice(run.seed, Outputs::NONE).run;
@@ -173,7 +176,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
     let left = (is_own_run && run.digest != recorded.digest).then(|| divergence(subject, recorded, &run));
     let past = past(case, recorded, if is_exact { Faithful::Exactly } else { Faithful::ByMeaning(matches) }, left);
     let replayed = Replayed { verdict, ..describe(subject, &run, deterministic, Some(past)) };
-    Comparison { replayed, run, cause, found, waits, searched }
+    Comparison { replayed, run, cause, found, waits, dropped_commands, searched }
 }
 
 /// Compares the replay of a case with its record: programs by their files, and a protocol by its

@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use shaketable_reports::{Ci, CutShort, Examined, Fresh, Tested};
+use shaketable_reports::{Checklist, Ci, CutShort, Examined, Fresh, Tested};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::world::RUNAWAY;
 
@@ -19,9 +19,11 @@ use crate::execution::audit::Audit;
 use crate::guard;
 use crate::output::progress::Done;
 use crate::registry::Abort;
+use crate::scenario::checks::checklist;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::case_store::Cases;
-use crate::sweep::{Choice, Task, sweep};
+use crate::sweep::counts::Part;
+use crate::sweep::{Choice, Task, add_figures, count};
 use properties::with_violated;
 
 pub(crate) mod properties;
@@ -67,14 +69,20 @@ struct Work<'a, 'o> {
     before: u64,
 }
 
-/// Runs all CI checks. Calls `watch` after each seed.
-pub(crate) fn ci(scenarios: &[Scenario], options: &Options<'_>, cases: &mut Cases, mut watch: impl FnMut(Done)) -> Ci {
+/// Runs all CI checks. Calls `watch` after each seed. The checklist has the figures of the
+/// scenarios' own seeds.
+pub(crate) fn ci(
+    scenarios: &[Scenario],
+    options: &Options<'_>,
+    cases: &mut Cases,
+    mut watch: impl FnMut(Done),
+) -> (Ci, Checklist) {
     let (kept, others): (Vec<&Scenario>, Vec<&Scenario>) =
         scenarios.iter().partition(|scenario| scenario.recorded.is_some());
     let mut work = Work { options, stop: AtomicBool::new(false), before: 0 };
     let regressions = replay_all(&kept, options.threads, &work.stop, |_| work.update_stop());
     let tasks: Vec<Task<'_>> = others.iter().map(|scenario| Task::new(scenario, &Choice::File)).collect();
-    let own = work.run(&tasks, cases, &mut watch);
+    let (own, parts) = work.run(&tasks, cases, &mut watch);
     cases.settle(&told(own.iter()));
     // Fresh seeds are for scenarios that should pass. Planted bugs have only their own seeds.
     let right: Vec<Scenario> = others
@@ -97,7 +105,9 @@ pub(crate) fn ci(scenarios: &[Scenario], options: &Options<'_>, cases: &mut Case
         Some(CutShort::Time) if done && !is_discredited => None,
         other => other,
     };
-    Ci { version: env!("CARGO_PKG_VERSION").to_owned(), own, regressions, fresh, cut_short }
+    let mut checklist = checklist(scenarios);
+    add_figures(&parts, &mut checklist);
+    (Ci { version: env!("CARGO_PKG_VERSION").to_owned(), own, regressions, fresh, cut_short }, checklist)
 }
 
 /// Removes the coverage goals from a scenario: they hold for the file's own seeds only.
@@ -123,20 +133,26 @@ impl Work<'_, '_> {
         self.stop.store(self.cut_short().is_some(), Ordering::Relaxed);
     }
 
-    fn run(&mut self, tasks: &[Task<'_>], cases: &mut Cases, watch: &mut impl FnMut(Done)) -> Vec<Examined> {
+    fn run(
+        &mut self,
+        tasks: &[Task<'_>],
+        cases: &mut Cases,
+        watch: &mut impl FnMut(Done),
+    ) -> (Vec<Examined>, Vec<Part>) {
         self.update_stop();
         let mut ran = 0;
-        let summary = sweep(tasks, self.options.threads, &self.stop, cases, |done| {
+        let swept = count(tasks, self.options.threads, &self.stop, cases, |done| {
             ran = done.seeds;
             watch(Done { seeds: self.before + done.seeds, ..done });
             self.update_stop();
         });
         self.before += ran;
-        let examined = |(task, tested): (&Task<'_>, Tested)| Examined {
-            properties: with_violated(task.scenario, &tested),
+        let parts = swept.parts.clone();
+        let examined = |((task, part), tested): ((&Task<'_>, &Part), Tested)| Examined {
+            properties: with_violated(&part.terms, &task.scenario.text, &tested),
             tested,
         };
-        tasks.iter().zip(summary.scenarios).map(examined).collect()
+        (tasks.iter().zip(&parts).zip(swept.judge(cases).scenarios).map(examined).collect(), parts)
     }
 
     /// Runs fresh seeds. If there is a time limit, they run in rounds, so that each scenario gets
@@ -169,7 +185,7 @@ impl Work<'_, '_> {
                 tasks.push(Task::new(scenario, &Choice::Range(seeds.start..end)));
                 seeds.start = end;
             }
-            fresh.add(self.run(&tasks, cases, watch));
+            fresh.add(self.run(&tasks, cases, watch).0);
             left.retain(|(scenario, seeds)| !seeds.is_empty() && !has_run_away(scenario, &fresh.scenarios));
             // If two rounds have found the same violation, report one of its runs.
             cases.settle(&told(own.iter().chain(&fresh.scenarios)));

@@ -1,15 +1,30 @@
 //! The properties that CI reports for a scenario, each with its line in the scenario's file.
 
-use shaketable_reports::{About, Check, Property, Stage, Tested};
+use shaketable_reports::{About, Check, Ci, Examined, Property, Regressions, Stage, Summary, Tested};
 
-use crate::scenario::{Expected, Scenario};
+use crate::sweep::counts::{Part, Terms};
+
+/// Returns a sweep with the properties that `ci` reports for it. `text` returns a scenario's file,
+/// or nothing if that is gone.
+pub(crate) fn as_ci(parts: &[Part], summary: &Summary, text: &dyn Fn(&Terms) -> String) -> Ci {
+    let examine = |(Part { terms, .. }, tested): (&Part, &Tested)| {
+        let mut properties = with_violated(terms, &text(terms), tested);
+        // `reach` is checked only over as many seeds as the scenario states.
+        let is_whole = tested.seeds.ran >= terms.meant_for || !tested.unmet.is_empty();
+        properties.retain(|property| is_whole || !matches!(property.about, About::Reach(..)));
+        Examined { properties, tested: tested.clone() }
+    };
+    let own = parts.iter().zip(&summary.scenarios).map(examine).collect();
+    let regressions = Regressions { version: summary.version.clone(), cases: Vec::new(), asked: 0 };
+    Ci { version: summary.version.clone(), own, regressions, fresh: None, cut_short: None }
+}
 
 /// Returns the properties of a scenario, with those that its programs reported, and those that its
 /// runs violated and that only the operations of a user's own workload could tell.
-pub(crate) fn with_violated(scenario: &Scenario, tested: &Tested) -> Vec<Property> {
-    let mut properties = properties(scenario);
-    if let Expected::Pass = scenario.expect.verdict {
-        let line = line_of(&scenario.text, &["[program]"]);
+pub(crate) fn with_violated(terms: &Terms, text: &str, tested: &Tested) -> Vec<Property> {
+    let mut properties = properties(terms, text);
+    if !terms.expects_violation() {
+        let line = line_of(text, &["[program]"]);
         let reported = tested.coverage.properties();
         properties.extend(reported.iter().map(|row| Property { about: About::Never(row.name.to_owned()), line }));
         for found in &tested.violations {
@@ -19,7 +34,7 @@ pub(crate) fn with_violated(scenario: &Scenario, tested: &Tested) -> Vec<Propert
             };
             if !properties.iter().any(covers) {
                 let check = found.signature.split('/').next().unwrap_or_default().to_owned();
-                properties.push(Property { about: About::Never(check), line: line_of(&scenario.text, &["[check]"]) });
+                properties.push(Property { about: About::Never(check), line: line_of(text, &["[check]"]) });
             }
         }
     }
@@ -27,39 +42,36 @@ pub(crate) fn with_violated(scenario: &Scenario, tested: &Tested) -> Vec<Propert
 }
 
 /// Returns the properties of a scenario, in the order in which people think of them.
-fn properties(scenario: &Scenario) -> Vec<Property> {
-    let property = |about: About, keys: &[&str]| Property { about, line: line_of(&scenario.text, keys) };
-    let mut properties = match scenario.expect.verdict {
-        Expected::Violation { .. } => violation(scenario),
-        Expected::Pass => checks(scenario),
+fn properties(terms: &Terms, text: &str) -> Vec<Property> {
+    let property = |about: About, keys: &[&str]| Property { about, line: line_of(text, keys) };
+    let mut properties = if terms.expects_violation() {
+        let expected = [About::Caught].into_iter().chain(terms.planted.then_some(About::RightSurvives));
+        Vec::from_iter(expected.map(|about| property(about, &["verdict", "[expect]"])))
+    } else {
+        terms.checks.iter().map(|check| property(About::Never(check.name.clone()), keys_of(check))).collect()
     };
-    let reach = scenario.expect.reach.iter();
-    properties.extend(reach.map(|&(name, wanted)| property(About::Reach(name, wanted), &[name, "reach", "[expect]"])));
+    for (name, wanted) in &terms.reach {
+        // The released type needs a static name, and a command lists few of them.
+        properties.push(property(About::Reach(name.clone().leak(), *wanted), &[name, "reach", "[expect]"]));
+    }
     properties.push(property(About::Something, &["[clients]"]));
     properties.push(property(About::Decided, &["[check]"]));
     properties.push(property(About::Deterministic, &[]));
     properties
 }
 
-fn violation(scenario: &Scenario) -> Vec<Property> {
-    let property = |about| Property { about, line: line_of(&scenario.text, &["verdict", "[expect]"]) };
-    let right = scenario.bug.map(|_| property(About::RightSurvives));
-    [property(About::Caught)].into_iter().chain(right).collect()
-}
-
-fn checks(scenario: &Scenario) -> Vec<Property> {
-    let property = |check: Check| {
-        let keys: &[&str] = match (check.name.as_str(), check.stage) {
-            ("liveness", _) => &["[heal]"],
-            ("lease", _) => &["leases"],
-            ("liveness/leader-stability", _) => &["leader-changes"],
-            ("panic", _) => &[],
-            (_, Stage::History) => &["level", "linearizable", "[check]"],
-            _ => &["invariants", "[check]"],
-        };
-        Property { line: line_of(&scenario.text, keys), about: About::Never(check.name) }
-    };
-    scenario.checks().into_iter().map(property).collect()
+/// Returns the keys that may enable a check.
+fn keys_of(check: &Check) -> &'static [&'static str] {
+    match (check.name.as_str(), check.stage) {
+        ("liveness", _) => &["[heal]"],
+        ("lease", _) => &["leases"],
+        ("liveness/leader-stability", _) => &["leader-changes"],
+        ("liveness/outage", _) => &["max-outage", "[expect]"],
+        ("liveness/latency", _) => &["max-latency", "[expect]"],
+        ("panic", _) => &[],
+        (_, Stage::History) => &["level", "linearizable", "[check]"],
+        _ => &["invariants", "[check]"],
+    }
 }
 
 /// Returns the number of the first line that begins with one of the words, from 1. The first word
@@ -82,7 +94,10 @@ mod tests {
 
     fn named(rest: &str) -> Vec<(String, u64)> {
         let scenario = scenario(if rest.contains("violation") { "fake/broken" } else { "fake" }, rest);
-        properties(&scenario).into_iter().map(|property| (property.about.name(), property.line)).collect()
+        properties(&Terms::new(&scenario, 0, 1), &scenario.text)
+            .into_iter()
+            .map(|property| (property.about.name(), property.line))
+            .collect()
     }
 
     #[test]

@@ -177,7 +177,7 @@ pub(super) fn failing(scenario: &Scenario, seed: Option<u64>) -> Result<FailedRu
     }
     match (run.verdict.clone(), failure) {
         (Verdict::Violation(violation), Some(failure)) => Ok(FailedRun { run, violation, failure }),
-        (verdict, _) => Err(format!("error: seed {seed} of {path} does not fail: {verdict}\n")),
+        (verdict, _) => Err(super::does_not_fail(scenario, seed, &verdict)),
     }
 }
 

@@ -23,7 +23,6 @@ use crate::output::destination;
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::{print, stderr_style, stdout_style, tell, unless_closed};
-use crate::scenario::checks::checklist;
 use crate::scenario::files::read_own;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
@@ -123,7 +122,7 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
     let options = Options { threads, deadline, fresh, interrupt: interrupt::handle() };
     let mut cases = Cases::new(&args.out, case_format::render, tables);
     let mut progress = Progress::new(look.progress, look.quiet);
-    let mut done = examine(&scenarios, &options, &mut cases, |done| progress.update(done));
+    let (mut done, checklist) = examine(&scenarios, &options, &mut cases, |done| progress.update(done));
     progress.finish();
     cases.draw(done.own.iter_mut().map(|examined| &mut examined.tested));
     if let Some(fresh) = &mut done.fresh {
@@ -133,7 +132,6 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
     for trouble in &cases.troubles {
         tell(&format!("warning: {trouble}\n"));
     }
-    let checklist = checklist(&scenarios);
     // Write files first: they are complete even if printing fails.
     let written = try_each(&files, |file| file.write(&(file.text)(&done, &checklist, pace)))
         & args.report.write(|| done.document_with(&checklist, Some(pace)));

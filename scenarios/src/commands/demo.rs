@@ -119,10 +119,10 @@ fn survives(path: &Path, seeds: u64, out: &Path, stop: &AtomicBool, tables: &Tab
     let summary = sweep(&tasks, threads(None), stop, &mut cases, |_| {});
     let (tested, exit) = (&summary.scenarios[0], summary.exit());
     let (operations, faults) = (grouped(tested.coverage.completed_ops), grouped(tested.coverage.faults_acted));
-    let result = if exit == Exit::Pass { "held" } else { "did not hold" };
+    let result = tested.result_text();
     let minutes = tested.simulated.as_nanos() / 60_000_000_000;
     let line = format!(
-        "  {:<7} {seeds} runs, {minutes:>2} min of simulated time, {operations:>7} operations, {faults:>5} faults: {result}\n",
+        "  {:<7} {seeds} seeds, {minutes:>2} min of simulated time, {operations:>7} operations, {faults:>5} faults: {result}\n",
         scenario.protocol.name
     );
     (exit, line)

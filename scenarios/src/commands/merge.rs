@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use shaketable_reports::Exit;
-use shaketable_reports::{Style, Summary, Tested, outcomes_junit};
+use shaketable_sim::digest::digest_of;
 use shaketable_sim::sort::CompactSort;
 
 use super::{hunt, refuse, report, warn};
 use crate::cases::case_format;
+use crate::ci::properties::as_ci;
 use crate::cli::{Details, Format, Look};
 use crate::input;
 use crate::output::junit::Junit;
@@ -21,7 +22,7 @@ use crate::scenario::files;
 use crate::scenario::tables::Tables;
 use crate::search::hunt::Merged;
 use crate::sweep::case_store::Cases;
-use crate::sweep::counts::Part;
+use crate::sweep::counts::{Part, Terms};
 use crate::sweep::shards::{self, Flaw, Refusal, Sheet};
 use crate::sweep::{checklist, summary};
 use crate::triage::{Baseline, Collector};
@@ -88,14 +89,11 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     }
     let collector = collector.with_systems(systems);
     warn(&cases);
-    let exit = args.junit.write(summary.exit(), &|| {
-        let test = |tested: &Tested| {
-            let alone =
-                Summary { version: summary.version.clone(), interrupted: false, scenarios: vec![tested.clone()] };
-            (tested.name.clone(), alone.exit(), checklist.failures_first(&alone, false, Style::Plain))
-        };
-        outcomes_junit("run", &Vec::from_iter(summary.scenarios.iter().map(test)))
-    });
+    let text = |terms: &Terms| {
+        let present = files::read_or_embedded(Path::new(&terms.name), &tables).ok();
+        present.filter(|text| digest_of(text) == terms.text).unwrap_or_default()
+    };
+    let exit = args.junit.write(summary.exit(), &|| checklist.ci_junit(&as_ci(&parts, &summary, &text)));
     report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look, exit)
 }
 

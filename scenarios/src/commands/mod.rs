@@ -35,13 +35,15 @@ use std::ops::Range;
 use std::time::Instant;
 
 use rand::RngExt;
-use shaketable_reports::{Checklist, Exit, Pace, Summary};
+use shaketable_reports::{BEYOND_ASSUMPTIONS, Checklist, Exit, Pace, Summary};
+use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Span;
 
 use crate::cli::{Details, Format, Look};
 use crate::guard::journal;
 use crate::output::report_file::Report;
 use crate::output::terminal::{print, stdout_style, tell};
+use crate::scenario::Scenario;
 use crate::scenario::files::LoadError;
 use crate::sweep::case_store::Cases;
 use crate::sweep::counts::Part;
@@ -107,4 +109,10 @@ fn fresh(count: u64) -> Range<u64> {
     let first: u64 = first.unwrap_or_else(|| rand::rng().random_range(1_000_000..1_000_000_000_000));
     journal::keep_now(KEY, &first.to_string());
     first..first + count
+}
+
+/// Returns the error of a command that needs a failing run.
+fn does_not_fail(scenario: &Scenario, seed: u64, verdict: &Verdict) -> String {
+    let help = matches!(verdict, Verdict::AssumptionExceeded(_)).then(|| format!("  help: {BEYOND_ASSUMPTIONS}\n"));
+    format!("error: seed {seed} of {} does not fail: {verdict}\n{}", scenario.path.display(), help.unwrap_or_default())
 }

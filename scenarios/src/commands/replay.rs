@@ -7,13 +7,14 @@ use clap::Args;
 use serde_json::{Value, json};
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
+use shaketable_reports::columns::wrap;
 use shaketable_reports::{
-    Evidence, Exit, Judgement, Outcome, RunSummary, Side, Style, Tested, Tint, Verdicts, brief_replay, causal_slice,
-    command, counted, explanation_json, not_checked, outcomes_junit, replay_heading, replayed_json, replayed_with,
-    states, suspects_json,
+    BEYOND_ASSUMPTIONS, Evidence, Exit, Judgement, Outcome, Replayed, RunSummary, Side, Style, Tested, Tint, Verdicts,
+    brief_replay, causal_slice, command, counted, explanation_json, not_checked, outcomes_junit, replay_heading,
+    replayed_json, replayed_with, states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass, RunsBy};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
@@ -121,7 +122,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     streams::mute_repetitions();
     scenario.warn_of_changed_origin(tables);
     note_stored_copies(std::slice::from_ref(&scenario));
-    let Comparison { replayed: mut result, run, cause, found, waits, .. } =
+    let Comparison { replayed: mut result, run, cause, found, waits, dropped_commands, .. } =
         compare(Runner::on_all_cores(), subject, Seed(seed), Outputs::TRACE);
     let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     if result.wavering.is_none() && subject.varies(&run) {
@@ -157,8 +158,11 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         }
     }
     let availability = subject.scenario.waits(&run, waits.as_ref()).map(|waits| waits.availability(&run.history));
-    let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability);
-    let untested = untested(&scenario, &run, tables).filter(|_| result.wavering.is_none());
+    let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability)
+        .with_dropped_commands(&dropped_commands);
+    let judged = judged(&scenario, &run, tables).filter(|_| result.wavering.is_none());
+    let (passed, untested) =
+        (judged.clone().filter(|it| it.outcome.is_good()), judged.filter(|it| !it.outcome.is_good()));
     let report =
         |style| logged_panics(&run, style) + &replayed_with(&result, untested.as_ref(), &summary, args.full, style);
     let mut exit = untested.as_ref().map_or(result.exit(), |tested| tested.outcome.exit());
@@ -194,9 +198,13 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         json["not-checked"] = gaps(&scenario, &run).into();
         let mut evidence = json!({});
         Evidence(&run.coverage).add_json(&mut evidence);
-        if let Some(remarks) = evidence.get_mut("remarks") {
-            json["remarks"] = remarks.take();
+        for key in ["remarks", "exempt"] {
+            evidence.get_mut(key).into_iter().for_each(|value| json[key] = value.take());
         }
+        json["outcome"] = seed_outcome(&result, untested.is_some()).into();
+        json["never-struck"] =
+            json!(passed.iter().chain(&untested).flat_map(|it| &it.coverage.never_struck).collect::<Vec<_>>());
+        RunsBy::BrokenProperty.get(&run.coverage).iter().for_each(|(signature, _)| json["broke"] = (*signature).into());
         if let Some(tested) = &untested {
             Evidence(&tested.coverage).add_json(&mut json);
         }
@@ -219,7 +227,11 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             [picture, states].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect::<String>()
         });
         let label = style.paint(Tint::Doubtful, "not tested");
-        let gaps: String = gaps(&scenario, &run).iter().map(|gap| format!("{label}   {gap}\n")).collect();
+        let omissions = passed.iter().flat_map(|tested| Evidence(&tested.coverage).omissions_of_run());
+        let gaps = gaps(&scenario, &run).into_iter().chain(omissions);
+        let gaps = String::from_iter(gaps.map(|gap| {
+            format!("{label}   {}\n", wrap(&gap, columns(None).saturating_sub(13)).join(&format!("\n{:13}", "")))
+        }));
         // The diagram and the logs can have hundreds of lines.
         let heading = match &run.verdict {
             Verdict::Violation(violation) if picture.is_some() && scenario.protocol.name != PROGRAM => {
@@ -232,6 +244,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         };
         let text = format!("{heading}{}{gaps}{}", picture.unwrap_or_default(), report(style));
         print(&args.output.select(&text, json()))?;
+    }
+    if matches!(run.verdict, Verdict::AssumptionExceeded(_)) && !look.quiet && !args.output.is_json() {
+        tell(&format!("help: {BEYOND_ASSUMPTIONS}\n"));
     }
     if let (Some(found), Verdict::Violation(violation)) = (&found, &run.verdict) {
         match Cases::new(Path::new(OUT), render, *tables).save(found, &run, &violation.signature()) {
@@ -299,7 +314,7 @@ fn debug(subject: Subject<'_>, seed: Seed, event: u64, tables: &Tables) -> io::R
         let events = counted(run.coverage.events.max(last), "event");
         return Ok(wrong(&format!("error: cannot stop before event {event}: the run has {events}\n")));
     }
-    let (text, outcome) = match untested(subject.scenario, &run, tables) {
+    let (text, outcome) = match judged(subject.scenario, &run, tables).filter(|tested| !tested.outcome.is_good()) {
         Some(tested) => (NOTHING_TESTED.to_owned(), tested.outcome),
         None => (run.verdict.to_string(), Outcome::of_verdict(&run.verdict)),
     };
@@ -307,11 +322,22 @@ fn debug(subject: Subject<'_>, seed: Seed, event: u64, tables: &Tables) -> io::R
     Ok(outcome.exit())
 }
 
-/// Returns the result that `run` gives for a passing run, if it lacks the evidence for a pass.
-fn untested(scenario: &Scenario, run: &Run<AnyService>, tables: &Tables) -> Option<Tested> {
+/// Returns the result that `run` gives for a passing run, if it needs evidence.
+fn judged(scenario: &Scenario, run: &Run<AnyService>, tables: &Tables) -> Option<Tested> {
     (run.verdict == Verdict::Pass && scenario.expect.requires_evidence)
         .then(|| judge_pass(scenario, run, &mut Cases::for_later(Path::new(OUT), render, *tables)))
-        .filter(|tested| !tested.outcome.is_good())
+}
+
+/// Returns the name under which a sweep counts this run.
+fn seed_outcome(replayed: &Replayed, is_untested: bool) -> &'static str {
+    match replayed.verdict {
+        _ if replayed.wavering.is_some() => "nondeterministic",
+        Verdict::Pass if is_untested => "nothing-tested",
+        Verdict::Pass => "passed",
+        Verdict::Violation(_) => "violated",
+        Verdict::Inconclusive(_) => "inconclusive",
+        Verdict::AssumptionExceeded(_) => "assumption-exceeded",
+    }
 }
 
 /// Returns a line for each panic that a program has logged, which no verdict shows.
@@ -330,6 +356,7 @@ fn gaps(scenario: &Scenario, run: &Run<AnyService>) -> Vec<String> {
         passed: true,
         violations: Vec::new(),
         excused: false,
+        broken: Vec::new(),
         served: run.coverage.completed_ops > 0,
         recovered: Verdicts::show_recovery(&run.coverage),
     };

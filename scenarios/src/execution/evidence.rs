@@ -68,8 +68,7 @@ impl Requirements {
     /// which only add to others.
     pub(crate) fn of(scenario: &Scenario) -> Option<Requirements> {
         let expect = &scenario.expect;
-        let is_waived = scenario.freedom.states("expect.every-fault-strikes") && !expect.every_fault_strikes;
-        let states_faults = !scenario.plan.faults.is_empty() && !is_waived;
+        let states_faults = !scenario.plan.faults.is_empty() && !scenario.has_optional_faults();
         let generates_faults = scenario.strategy != Strategy::File;
         let runs_programs = scenario.protocol.hosted;
         // Maelstrom's challenges partition nodes that are meant to need no communication.
@@ -93,7 +92,7 @@ impl Requirements {
         Evidence::require_faults(sum, &|fault| {
             // A fault for one type of message was in force, and that type may be rare.
             let is_timed = self.timed.contains(&fault.number) && fault.reason != Obstacle::NoMessage;
-            let is_vetoed = matches!(fault.reason, Obstacle::MaxDown | Obstacle::Ignored | Obstacle::Unfinished);
+            let is_vetoed = fault.reason == Obstacle::MaxDown || fault.reason >= Obstacle::Ignored;
             is_timed || (!is_sample && (self.every_fault || (self.no_veto && is_vetoed)))
         });
     }

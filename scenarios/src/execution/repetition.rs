@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shaketable_sim::protocol::internal::Waits;
+use shaketable_sim::protocol::internal::{DroppedCommand, Waits};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::world::RUNAWAY;
@@ -38,6 +38,7 @@ pub(crate) struct Attempt {
     pub(crate) cause: Option<String>,
     pub(crate) restore: Restore,
     pub(crate) waits: Option<Arc<Waits>>,
+    pub(crate) dropped_commands: Vec<DroppedCommand>,
 }
 
 /// Whether a run has used a snapshot.
@@ -61,6 +62,7 @@ impl From<Outcome<AnyService>> for Attempt {
             cause: diagnosis.cause,
             restore,
             waits: diagnosis.waits,
+            dropped_commands: diagnosis.dropped_commands,
         }
     }
 }

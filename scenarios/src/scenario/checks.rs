@@ -5,7 +5,7 @@ use std::sync::Arc;
 use shaketable_histories::final_reads;
 use shaketable_histories::simulated::{self, CONSISTENCY};
 use shaketable_reports::{Check, Checklist, Stage};
-use shaketable_sim::param::Value;
+use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
 use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::Waits;
@@ -30,6 +30,17 @@ impl Scenario {
         let has_clients = self.runtime.driver() == Driver::Clients && !run.history.is_empty();
         let reconstruct = || Arc::new(Waits::of(&run.history, &self.drawn(run.seed).plan, run.end));
         has_clients.then(|| recorded.cloned().unwrap_or_else(reconstruct))
+    }
+
+    /// Returns the bounds of `[expect]` that apply to its runs. Generated faults have none.
+    pub(crate) fn bounds(&self) -> Args {
+        let own = BOUNDS.iter().filter(|_| self.strategy == Strategy::File);
+        Args::new(own.filter_map(|(key, _)| Some((key.name, self.plan.clients.mix.get(key.stored)?.clone()))).collect())
+    }
+
+    /// Returns whether the file allows runs without its stated faults.
+    pub(crate) fn has_optional_faults(&self) -> bool {
+        self.freedom.states("expect.every-fault-strikes") && !self.expect.every_fault_strikes
     }
 
     /// Returns the properties, in the order of reports.

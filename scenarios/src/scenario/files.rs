@@ -90,7 +90,7 @@ pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario
 }
 
 /// Returns the text of a file, or of the embedded scenario that stands in for it.
-pub(super) fn read_or_embedded(path: &Path, tables: &Tables) -> Result<String, String> {
+pub(crate) fn read_or_embedded(path: &Path, tables: &Tables) -> Result<String, String> {
     let file = &Selection::of(path).file;
     let candidates = if file.exists() { &[] } else { tables.carried.get() };
     let carried = candidates.iter().find(|(name, _)| Path::new(name) == without_dot(file));

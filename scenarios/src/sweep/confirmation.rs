@@ -5,7 +5,6 @@
 //! text from a snapshot, so that it can announce a complete case without waiting for a boot.
 
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::run::{Run, Verdict};
 
 use super::VERSION;
@@ -125,9 +124,7 @@ fn draft(scenario: &Scenario, run: &Run<AnyService>) -> String {
     let mut text = String::new();
     body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied);
     if scenario.plan.has_bounds() {
-        let mix = &scenario.plan.clients.mix;
-        let bounds = BOUNDS.iter().filter_map(|(key, _)| Some((key.name, mix.get(key.stored)?.clone())));
-        table(&mut text, "expect", &Args::new(bounds.collect()));
+        table(&mut text, "expect", &scenario.bounds());
     }
     let signature = match &run.verdict {
         Verdict::Violation(violation) => violation.signature(),

@@ -40,7 +40,7 @@ pub(crate) struct Terms {
     /// The protocol, with its planted bug if there is one.
     protocol: String,
     /// Whether a bug is planted.
-    planted: bool,
+    pub(crate) planted: bool,
     /// How each seed draws its faults.
     pub(crate) strategy: Strategy,
     /// Whether this is a saved case. It reproduces one run, which may be without completed
@@ -51,9 +51,9 @@ pub(crate) struct Terms {
     /// Number of seeds to run, starting with the first.
     pub(crate) asked: u64,
     /// Number of seeds for which `reach` was written. A sweep with fewer need not reach it.
-    meant_for: u64,
+    pub(crate) meant_for: u64,
     /// The least coverage: names of `Coverage` or milestones, with counts.
-    reach: Vec<(String, u64)>,
+    pub(crate) reach: Vec<(String, u64)>,
     /// Number of planned faults, if each must be injected in some seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     must_strike: Option<u64>,
@@ -333,11 +333,7 @@ fn add_later<T>(known: &mut Option<T>, later: Option<T>, add: impl FnOnce(&mut T
 impl Part {
     /// Judges the scenario. Cases that are not saved in a file yet are written with `cases`.
     pub(crate) fn judge(mut self, cases: &mut Cases) -> Tested {
-        if let Some(requirements) = &self.terms.requirements {
-            requirements.mark(self.terms.asked < self.terms.meant_for, &mut self.counts.coverage);
-        }
-        let unmet = self.unmet();
-        let outcome = Outcome::of(self.facts(&unmet));
+        let (outcome, unmet) = self.outcome();
         let Part { terms, counts } = self;
         Tested {
             outcome,
@@ -353,6 +349,15 @@ impl Part {
             name: terms.name,
             protocol: terms.protocol,
         }
+    }
+
+    /// Marks the requirements in the coverage. Returns the outcome and the missed goals.
+    pub(super) fn outcome(&mut self) -> (Outcome, Vec<Unmet>) {
+        if let Some(requirements) = &self.terms.requirements {
+            requirements.mark(self.terms.asked < self.terms.meant_for, &mut self.counts.coverage);
+        }
+        let unmet = self.unmet();
+        (Outcome::of(self.facts(&unmet)), unmet)
     }
 
     /// Returns the coverage that was not reached. It is required only if at least as many seeds ran
@@ -380,7 +385,6 @@ impl Part {
 
     fn facts(&self, unmet: &[Unmet]) -> Facts {
         let Part { terms, counts } = self;
-        let needs_operations = !terms.kept && (!terms.expects_violation() || terms.planted);
         let own = counts.case.map(Facts::from).unwrap_or_else(|| Facts {
             expected: terms.sought.as_ref().map(|sought| match counts.caught {
                 Some(_) => result::Expected::Caught,
@@ -390,7 +394,7 @@ impl Part {
             has_violation: counts.violations.iter().any(|met| met.side == Side::Own),
             is_aborted: counts.is_aborted(),
             has_seeds_left: counts.ran < terms.asked,
-            has_valid_run: counts.counted_ops > 0 || !needs_operations,
+            has_valid_run: counts.counted_ops > 0 || terms.kept,
             has_gap: !unmet.is_empty() || Evidence(&counts.coverage).is_insufficient(),
             ..Facts::default()
         });

@@ -7,6 +7,7 @@ pub(crate) mod counts;
 pub(crate) mod first_runs;
 mod hex;
 pub(crate) mod shards;
+mod single_seed;
 mod tally;
 
 use std::num::NonZeroUsize;
@@ -209,12 +210,17 @@ pub(crate) fn judge_pass(scenario: &Scenario, run: &Run<AnyService>, cases: &mut
 pub(crate) fn checklist(parts: &[Part]) -> Checklist {
     let mut checklist: Checklist =
         parts.iter().map(|part| (part.terms.name.clone(), part.terms.checks.clone())).collect();
+    add_figures(parts, &mut checklist);
+    let measured = parts.iter().filter_map(|part| Some((part.terms.name.clone(), part.counts.statistics.clone()?)));
+    checklist.with_statistics(measured)
+}
+
+/// Adds the figures of these scenarios.
+pub(crate) fn add_figures(parts: &[Part], checklist: &mut Checklist) {
     for part in parts {
         checklist.add_configuration(&part.terms.name, configuration(part));
         part.counts.longest_outage.into_iter().for_each(|longest| checklist.add_outage(&part.terms.name, longest));
     }
-    let measured = parts.iter().filter_map(|part| Some((part.terms.name.clone(), part.counts.statistics.clone()?)));
-    checklist.with_statistics(measured)
 }
 
 /// The name of a scenario has its overrides, so merged shards give the same rows as one sweep.
@@ -225,6 +231,7 @@ fn configuration(Part { terms, counts }: &Part) -> Configuration {
     Configuration {
         scenario: selection.base_name().display().to_string(),
         settings: selection.options.overrides().into_iter().map(|it| (it.key, it.values.concat())).collect(),
+        first_seed: terms.first,
         figures,
         worst: worst.map(|seed| from_seed(terms.name.as_ref(), terms.strategy, Side::Own, seed)),
     }

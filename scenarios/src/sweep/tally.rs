@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Range};
 use shaketable_reports::{Nondeterminism, Notice, ServiceFigures, Side, Statistics};
 use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
-use shaketable_sim::run::{Verdict, Violation};
+use shaketable_sim::run::{Coverage, Verdict, Violation};
 use shaketable_sim::time::Span;
 use shaketable_verdicts::result::{CaseReplay, Comparison};
 
@@ -13,6 +13,7 @@ use super::case_store::Cases;
 use super::causes::{self, CauseCount, Causes};
 use super::confirmation::deferred_signature;
 use super::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
+use super::single_seed::SingleSeed;
 use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::{Reproduction, from_seed};
 use crate::execution::run_once::Subject;
@@ -43,13 +44,15 @@ pub(crate) struct Tally<'a> {
     scenario: &'a Scenario,
     terms: Terms,
     counts: Counts,
+    single_seed: Option<SingleSeed>,
 }
 
 impl<'a> Tally<'a> {
     /// Starts counting, before the first of these seeds.
     pub(crate) fn new(scenario: &'a Scenario, seeds: &Range<u64>) -> Tally<'a> {
         let asked = seeds.end.saturating_sub(seeds.start);
-        Tally { scenario, terms: Terms::new(scenario, seeds.start, asked), counts: Counts::default() }
+        let terms = Terms::new(scenario, seeds.start, asked);
+        Tally { scenario, terms, counts: Counts::default(), single_seed: SingleSeed::of(scenario) }
     }
 
     /// Confirms a failure of programs, if it would become the example of its signature.
@@ -69,10 +72,40 @@ impl<'a> Tally<'a> {
         if let Some(digests) = &mut cases.digests {
             digests.insert((self.scenario.path.clone(), trial.own.run.seed.0), trial.own.run.digest);
         }
-        self.counts.coverage.add(&trial.own.run.coverage);
+        let is_as_stated = self.add_coverage(&trial.own);
         if trial.own.deterministic {
             self.counts.first_runs.add(trial.own.run.seed.0 - self.terms.first, &trial.own.run);
         }
+        if is_as_stated {
+            self.add_figures(trial);
+        }
+        self.counts.simulated = self.counts.simulated + Span::nanos(trial.own.run.end.as_nanos());
+        self.attempt(Side::Own, &trial.own, trial.right.is_none(), cases);
+        // A seed is counted once, even if it exceeds an assumption on both sides.
+        let is_excused = |attempt: &Attempt| matches!(attempt.run.verdict, Verdict::AssumptionExceeded(_));
+        if let Some(right) =
+            trial.right.as_ref().filter(|right| !(is_excused(right) && is_excused(&trial.own) && right.deterministic))
+        {
+            self.attempt(Side::Reference, right, true, cases);
+        }
+        if self.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+
+    /// Adds the coverage of a run. Returns `false` if it has passed without some stated fault.
+    fn add_coverage(&mut self, attempt: &Attempt) -> bool {
+        let mut coverage = attempt.run.coverage.clone();
+        // Faults that a seed draws follow those of the file. Other strategies replace some of
+        // those.
+        let written = if self.scenario.strategy == Strategy::File { self.scenario.plan.faults.len() } else { 0 };
+        coverage.never_struck.retain(|fault| fault.number <= written);
+        let has_passed = attempt.deterministic && attempt.run.verdict == Verdict::Pass;
+        let single_seed = self.single_seed.as_mut().filter(|_| has_passed);
+        let is_as_stated = single_seed.is_none_or(|it| it.judge(&mut coverage, operations(&attempt.run.coverage)));
+        self.counts.coverage.add(&coverage);
+        is_as_stated
+    }
+
+    fn add_figures(&mut self, trial: &Trial) {
         if let Some(statistics) = &trial.statistics {
             self.counts.statistics.get_or_insert_default().add(statistics);
         }
@@ -80,16 +113,6 @@ impl<'a> Tally<'a> {
             self.counts.service.get_or_insert_default().add(service);
         }
         self.counts.note_outage(trial.outage.map(|outage| (trial.own.run.seed.0, outage)));
-        // Faults that a seed draws follow those of the file. Other strategies replace some of
-        // those.
-        let written = if self.scenario.strategy == Strategy::File { self.scenario.plan.faults.len() } else { 0 };
-        self.counts.coverage.never_struck.retain(|fault| fault.number <= written);
-        self.counts.simulated = self.counts.simulated + Span::nanos(trial.own.run.end.as_nanos());
-        self.attempt(Side::Own, &trial.own, trial.right.is_none(), cases);
-        if let Some(right) = &trial.right {
-            self.attempt(Side::Reference, right, true, cases);
-        }
-        if self.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 
     /// Returns whether no further seed may run.
@@ -125,11 +148,7 @@ impl<'a> Tally<'a> {
             return;
         }
         match &run.verdict {
-            // Without a workload, the run itself is the evidence.
-            Verdict::Pass if run.coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD) => {
-                self.counts.counted_ops += 1
-            }
-            Verdict::Pass if counts => self.counts.counted_ops += run.coverage.completed_ops,
+            Verdict::Pass if counts => self.counts.counted_ops += operations(&run.coverage),
             Verdict::Pass => {}
             Verdict::Violation(violation) => self.violation(subject, attempt, violation, cases),
             Verdict::Inconclusive(why) if *abort == Some(Abort::CannotSimulate) => {
@@ -204,6 +223,12 @@ impl<'a> Tally<'a> {
     pub(crate) fn finish(self) -> Part {
         Part { terms: self.terms, counts: self.counts }
     }
+}
+
+/// Returns the operations that a passing run has completed. Without a workload, the run itself is
+/// the evidence.
+fn operations(coverage: &Coverage) -> u64 {
+    if coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD) { 1 } else { coverage.completed_ops }
 }
 
 fn with_side(side: Side, why: &str) -> String {

@@ -182,7 +182,7 @@ fn the_right_protocol_must_survive_the_seeds_up_to_the_one_that_catches() {
         assert_eq!(tested("right", "fake/broken", &rest).outcome, outcome, "violated at {seed}");
     }
     let idle = format!("[fake]\nwrong = \"6:safety\"\nright = \"*:idle\"\n{EXPECT_SAFETY}");
-    assert_eq!(tested("right-idle", "fake/broken", &idle).outcome, Outcome::NothingTested);
+    assert_eq!(tested("right-idle", "fake/broken", &idle).outcome, Outcome::Caught, "a violation is evidence");
     let undecided = format!("[fake]\nwrong = \"6:safety\"\nright = \"2:inconclusive\"\n{EXPECT_SAFETY}");
     assert_eq!(tested("right-undecided", "fake/broken", &undecided).outcome, Outcome::Inconclusive);
 }

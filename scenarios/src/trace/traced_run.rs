@@ -330,6 +330,7 @@ fn properties(
         passed: verdict == Some("pass"),
         violations: violation.iter().map(|violation| &*violation.signature).collect(),
         excused: verdict == Some("assumption-exceeded"),
+        broken: Vec::new(),
         served: recording.operations.iter().any(|operation| operation.to.is_some()),
         recovered: !annotations.is_recovery_unobserved,
     };

@@ -9,6 +9,7 @@ use std::path::Path;
 use shaketable_reports::triage::{ExampleRun, Failure, FailureId, Triage, TriagedScenario};
 use shaketable_reports::{Check, CheckResult, Found, Hunted, Side, Summary, Tested, Verdicts};
 use shaketable_sim::digest::digest_of;
+use shaketable_sim::protocol::internal::RunsBy;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Coverage;
 
@@ -202,6 +203,7 @@ impl Collector {
                 passed: first.passed.is_some() || lane.completed > 0,
                 violations: violations.map(String::as_str).collect(),
                 excused: lane.exceeded.is_some(),
+                broken: RunsBy::BrokenProperty.get(&lane.coverage),
                 served: lane.completed > 0,
                 recovered: Verdicts::show_recovery(&lane.coverage),
             };

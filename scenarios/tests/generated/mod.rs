@@ -3,7 +3,8 @@
 //! - A correct protocol is never blamed, in scenarios generated from the tables of protocols,
 //!   workloads and faults.
 //! - A planted bug is still caught when a harmless fault of any type is added to its scenario.
-//! - Both hold for generated programs, in every mode of execution.
+//! - The counts of a sweep are the tally of its replays.
+//! - The first two hold for generated programs, in every mode of execution.
 //! - From a hunt to `regress run`, a change of a generated program gets no wrong result.
 //!
 //! By default they run a fixed sample. `make verdicts` runs many more, through these variables:
@@ -22,6 +23,7 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program on all cores.
 
 mod harmless;
+mod outcomes;
 mod programs;
 mod scenario;
 mod values;

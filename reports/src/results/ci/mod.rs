@@ -127,11 +127,6 @@ impl Ci {
             .filter(|outcome| *outcome != Outcome::Unfinished)
     }
 
-    /// Whether everything that ran is as expected.
-    pub(crate) fn is_good(&self) -> bool {
-        self.finished().all(Outcome::is_good)
-    }
-
     /// Which checks did not run, in words. `None` if all of them did.
     pub(crate) fn left_out(&self) -> Option<String> {
         let why = match self.cut_short? {

@@ -3,10 +3,10 @@
 use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};
-use crate::results::checks::{CheckResult, Checklist};
+use crate::results::checks::{CheckResult, Checklist, covers};
 use crate::results::evidence::{Evidence, Gap};
 use crate::results::properties::PropertyResult;
-use crate::results::summary::{Found, Outcome, Side, Sought, Split, Tested};
+use crate::results::summary::{Found, Outcome, Side, Split, Tested};
 use crate::text::{counted, grouped};
 
 /// Whether a scenario has a property.
@@ -99,14 +99,15 @@ impl Checklist {
             self.of(tested).iter().find(|check| matches!(&property.about, About::Never(name) if *name == check.name));
         match (status, check.map(|check| check.result(&tested.into()))) {
             (Status::Held, Some(CheckResult::NotChecked(why))) => Status::Unknown(format!("not checked: {why}")),
+            (Status::Held, Some(CheckResult::Excused(why, _))) => Status::Unknown(why),
             (status, _) => status,
         }
     }
 }
 
 fn never(tested: &Tested, signature: &str) -> Option<Status> {
-    let sought = Sought { signature: signature.to_owned(), within: 0, caught: None };
-    let found = tested.violations.iter().find(|found| found.side == Side::Own && sought.matches(&found.signature))?;
+    let found =
+        tested.violations.iter().find(|found| found.side == Side::Own && covers(signature, &found.signature))?;
     Some(Status::Broken(failure(found, &format!("violates {}", found.signature))))
 }
 
@@ -199,9 +200,8 @@ fn something(tested: &Tested) -> Option<Status> {
 
 fn decided(tested: &Tested) -> Option<Status> {
     let notices = [("inconclusive", &tested.inconclusive), ("faults exceed the fault model", &tested.exceeded)];
-    // An undecided run does not matter if another run caught the expected violation, and a run with
-    // too many faults proves nothing wrong.
-    let matters = tested.outcome == Outcome::Inconclusive || tested.outcome == Outcome::NothingTested;
+    // An undecided run does not matter if another run caught the expected violation.
+    let matters = tested.outcome != Outcome::Caught;
     let (what, notice) = notices.into_iter().find_map(|(what, notice)| notice.as_ref().map(|notice| (what, notice)))?;
     let seeds = counted(notice.seeds, "seed");
     let (why, command) = notice.reason_and_command();

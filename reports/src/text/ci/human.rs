@@ -1,5 +1,7 @@
-//! The result of `ci` for a terminal, in parts: scenarios, regression cases, fresh seeds. The most
-//! serious part comes last.
+//! The result of `ci` for a terminal, in parts: scenarios, regression cases, fresh seeds. The
+//! most serious part comes first, and each begins with its failures.
+
+use std::cmp::Reverse;
 
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
@@ -11,7 +13,8 @@ use crate::results::exit::Exit;
 use crate::results::summary::{Outcome, Tested};
 use crate::text::failure;
 use crate::text::report_block::Block;
-use crate::text::summary::{coverage, excused, gaps, overview, properties};
+use crate::text::service::ServiceTable;
+use crate::text::summary::{gaps, properties, uncounted};
 use crate::text::{Style, Tint, counted, evidence, grouped};
 
 /// The result of `ci` for a terminal.
@@ -32,46 +35,40 @@ impl Checklist {
         let own: Vec<Tested> = ci.own.iter().map(|examined| examined.tested.clone()).collect();
         let mut parts = Vec::new();
         if !own.is_empty() || ci.regressions.asked == 0 {
-            parts.push(part("scenarios", &ci.own, coverage(&own, style) + &gaps(&own, self, style), style));
+            parts.push(self.part("scenarios", &ci.own, gaps(&own, self, style), style));
         }
         if ci.regressions.asked > 0 {
-            let text = format!(
-                "{}\n\n{}",
-                style.paint(Tint::Strong, "regression cases"),
-                self.regressions(&ci.regressions, style)
-            );
-            parts.push((ci.regressions.exit(), text));
+            let (table, failures) = self.regression_parts(&ci.regressions, style);
+            let head = format!("{}\n", style.paint(Tint::Strong, "regression cases"));
+            let texts = Vec::from_iter(failures.into_iter().rev().chain([head]).chain(table));
+            parts.push((ci.regressions.exit(), texts.join("\n")));
         }
         if let Some(fresh) = &ci.fresh {
-            parts.push(part(&format!("fresh seeds from {}", fresh.from), &fresh.scenarios, String::new(), style));
+            parts.push(self.part(&format!("fresh seeds from {}", fresh.from), &fresh.scenarios, String::new(), style));
         }
-        parts.compact_sort_by_key(|(exit, _)| exit.weight());
+        parts.compact_sort_by_key(|(exit, _)| Reverse(exit.weight()));
         let mut texts: Vec<String> = parts.into_iter().map(|(_, text)| text).collect();
-        // A note about checks that did not run comes before any failures, or else last.
-        if let Some(left) = ci.left_out() {
-            let place = if ci.is_good() { texts.len() } else { 0 };
-            texts.insert(place, format!("{}\n", style.paint(Tint::Doubtful, &left)));
-        }
+        texts.extend(ci.left_out().map(|left| format!("{}\n", style.paint(Tint::Doubtful, &left))));
         texts.join("\n")
     }
-}
 
-fn part(head: &str, scenarios: &[Examined], exercised: String, style: Style) -> (Exit, String) {
-    let tested: Vec<Tested> = scenarios.iter().map(|examined| examined.tested.clone()).collect();
-    let exit = scenarios.iter().map(Examined::exit).fold(Exit::Pass, Exit::or);
-    let mut parts = vec![format!("{}\n", style.paint(Tint::Strong, head))];
-    parts.extend([
-        overview(&tested, style),
-        exercised,
-        properties(&tested, style),
-        evidence::of_sweep(&tested, style),
-        format!("{}\n", sentence(scenarios, style)),
-    ]);
-    let mut order: Vec<&Tested> = tested.iter().collect();
-    order.compact_sort_by_key(|tested| tested.outcome.exit().weight());
-    parts.extend(order.into_iter().flat_map(|tested| failure::blocks(tested, false, style)).map(Block::text));
-    parts.retain(|part| !part.is_empty());
-    (exit, parts.join("\n"))
+    fn part(&self, head: &str, scenarios: &[Examined], unchecked: String, style: Style) -> (Exit, String) {
+        let tested: Vec<Tested> = scenarios.iter().map(|examined| examined.tested.clone()).collect();
+        let exit = scenarios.iter().map(Examined::exit).fold(Exit::Pass, Exit::or);
+        let mut order: Vec<&Tested> = tested.iter().collect();
+        order.compact_sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
+        let blocks = order.into_iter().flat_map(|tested| failure::blocks(tested, false, style).into_iter().rev());
+        let mut parts = Vec::from_iter(blocks.map(Block::text));
+        parts.extend([
+            format!("{}\n", style.paint(Tint::Strong, head)),
+            self.results(&tested, style),
+            properties(&tested, style),
+            ServiceTable::new(&tested, self).note_lines(style) + &evidence::of_sweep(&tested, style) + &unchecked,
+            format!("{}\n", sentence(scenarios, style)),
+        ]);
+        parts.retain(|part| !part.is_empty());
+        (exit, parts.join("\n"))
+    }
 }
 
 fn sentence(scenarios: &[Examined], style: Style) -> String {
@@ -81,7 +78,7 @@ fn sentence(scenarios: &[Examined], style: Style) -> String {
     let (seeds, _) = seeds(scenarios);
     let (of, seeds) = (counted(all, "scenario"), counted(seeds, "seed"));
     let more = if left > 0 { format!("; {} not finished", grouped(left)) } else { String::new() };
-    let more = more + &excused(scenarios.iter().map(|examined| &examined.tested));
+    let more = more + &uncounted(scenarios.iter().map(|examined| &examined.tested));
     match (all, bad) {
         (0, _) => style.paint(Tint::Doubtful, "no scenario ran"),
         (_, 0) if left == all => style.paint(Tint::Doubtful, "no scenario finished"),

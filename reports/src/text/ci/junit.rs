@@ -14,7 +14,7 @@ use crate::results::ci::{Ci, Examined, Failure, Property, Status};
 use crate::results::evidence::Evidence;
 use crate::results::exit::Exit;
 use crate::results::regressions::Case;
-use crate::text::{grouped, service};
+use crate::text::{counted, grouped, service};
 
 /// The result of `ci` as JUnit XML.
 pub fn ci_junit(ci: &Ci) -> String {
@@ -81,6 +81,12 @@ fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
         ("events", grouped(tested.coverage.events)),
     ] {
         suite.add_property((key, text.as_str()));
+    }
+    for (outcome, seeds) in tested.seed_counts() {
+        suite.add_property((format!("seeds-{}", outcome.name()), seeds.to_string()));
+    }
+    for (signature, seeds) in tested.excused_violations() {
+        suite.add_property(("broke", format!("{signature} in {}", counted(seeds, "seed")).as_str()));
     }
     if let Some(configuration) = checklist.configuration(tested) {
         let figures = service::HEADS.into_iter().zip(service::cells(&configuration.figures));

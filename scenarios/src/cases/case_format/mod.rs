@@ -11,7 +11,6 @@ use shaketable_reports::columns::wrap;
 use shaketable_reports::{Expects, command};
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
@@ -153,7 +152,8 @@ pub(crate) fn expect_and_recorded(case: &Scenario, expects: Expects, recorded: &
         Expects::Pass => Value::Choice("pass"),
     };
     let mut text = String::new();
-    let bounds = BOUNDS.iter().filter_map(|(key, _)| Some((key.name, case.plan.clients.mix.get(key.stored)?.clone())));
+    let bounds = case.bounds();
+    let bounds = bounds.iter().map(|(name, bound)| (name, bound.clone()));
     table(&mut text, "expect", &Args::new([("verdict", verdict)].into_iter().chain(bounds).collect()));
     let mut args = Args::new(vec![
         ("seed", Value::Count(*seed)),

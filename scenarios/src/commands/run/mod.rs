@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::num::NonZeroUsize;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::Args;
 use serde_json::{Value, json};
-use shaketable_reports::{About, Ci, Examined, Regressions, Summary, Tested};
 use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
@@ -18,7 +17,7 @@ use super::function_coverage::FunctionCoverage;
 use super::{elapsed, fresh, refuse, report, warn};
 use crate::cases::case_format;
 use crate::cases::regress::replay_in_sweep;
-use crate::ci::properties::with_violated;
+use crate::ci::properties::as_ci;
 use crate::cli::number::{number, number_in};
 use crate::cli::shard::Part;
 use crate::cli::{Details, Format, Look};
@@ -36,6 +35,7 @@ use crate::scenario::strategy::note_ignored_choices;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::case_store::Cases;
+use crate::sweep::counts::Terms;
 use crate::sweep::{Choice, Task, checklist};
 use crate::triage::{Baseline, Collector};
 
@@ -232,8 +232,11 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     }
     let collector = collector.with_scenarios(&scenarios);
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
-    let has_own_seeds = args.seeds.is_none() && args.seed.is_none() && args.strategy == Strategy::File;
-    let exit = args.junit.write(summary.exit(), &|| checklist.ci_junit(&as_ci(&scenarios, &summary, has_own_seeds)));
+    let text = |terms: &Terms| {
+        let own = scenarios.iter().find(|scenario| scenario.path == Path::new(&terms.name));
+        own.map(|scenario| scenario.text.clone()).unwrap_or_default()
+    };
+    let exit = args.junit.write(summary.exit(), &|| checklist.ci_junit(&as_ci(&parts, &summary, &text)));
     let exit = if args.functions.write() { exit } else { exit.or(Exit::Usage) };
     report(
         (&summary, &checklist),
@@ -243,21 +246,6 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
         look,
         exit,
     )
-}
-
-/// Returns a sweep with the properties that `ci` reports for it.
-fn as_ci(scenarios: &[Scenario], summary: &Summary, has_own_seeds: bool) -> Ci {
-    let examine = |(scenario, tested): (&Scenario, &Tested)| {
-        let mut properties = with_violated(scenario, tested);
-        // `reach` is checked only over the scenario's own seeds.
-        let is_whole = has_own_seeds && tested.seeds.ran == scenario.seeds.end - scenario.seeds.start;
-        properties
-            .retain(|property| is_whole || !tested.unmet.is_empty() || !matches!(property.about, About::Reach(..)));
-        Examined { properties, tested: tested.clone() }
-    };
-    let own = scenarios.iter().zip(&summary.scenarios).map(examine).collect();
-    let regressions = Regressions { version: summary.version.clone(), cases: Vec::new(), asked: 0 };
-    Ci { version: summary.version.clone(), own, regressions, fresh: None, cut_short: None }
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

@@ -268,7 +268,7 @@ impl Work<'_> {
             return Err(format!("error: seed {seed} of {path} is nondeterministic, so it cannot be shrunk\n"));
         }
         let Some(failure) = attempt.failure() else {
-            return Err(format!("error: seed {seed} of {path} does not fail: {}\n", attempt.run.verdict));
+            return Err(super::does_not_fail(&scenario, seed, &attempt.run.verdict));
         };
         let to = wanted.to.unwrap_or_else(|| default_path(&scenario, seed));
         let original = Failing::new(&scenario, attempt.run);

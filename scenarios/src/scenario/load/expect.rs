@@ -280,6 +280,8 @@ impl Parser<'_> {
                 property.map_or_else(|| properties().any(checked), checked)
             }
             ("liveness", _) if property == Some(LEADER_STABILITY) => sections.check.get("leader-changes").is_some(),
+            // A case follows the bounds of its scenario, and is fixed if that no longer has one.
+            ("liveness", _) if sections.is_saved_case => true,
             ("liveness", _) => {
                 BOUNDS.iter().all(|(key, own)| *own != signature || self.key_in(key.section, key.name).is_some())
             }

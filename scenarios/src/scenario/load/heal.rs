@@ -31,7 +31,7 @@ impl Parser<'_> {
         let Some(rest) = span(heal, "at").map(|at| duration - at.min(duration)) else { return };
         let is_new_program = self.runs_programs() && !sections.is_saved_case;
         let (within, bound) = match span(heal, "within").filter(|_| states("within")) {
-            Some(within) if within > rest && !states("at") => (rest, Some(within)),
+            Some(within) if within > rest => (rest, Some(within)),
             Some(within) => (within, is_new_program.then_some(within)),
             // For programs, the longer of `within` and `extend-to` is the bound.
             None if is_new_program && states(EXTEND_TO.name) => {
@@ -63,7 +63,7 @@ impl Parser<'_> {
     /// need more time after the heal than the duration leaves.
     pub(super) fn leave_time_to_recover(&self, plan: &mut Plan, fits: &dyn Fn(&Plan) -> bool) {
         let Some(bound) = plan.extend_to().filter(|_| !self.runs_programs()) else { return };
-        let is_fixed = ["at", "within"].iter().all(|key| self.key_in("heal", key).is_some());
+        let is_fixed = ["at", "within", EXTEND_TO.name].iter().all(|key| self.key_in("heal", key).is_some());
         while let Some(mut heal) = plan.heal.filter(|heal| !is_fixed && heal.within < bound && !fits(plan)) {
             heal.within = heal.within.times(2).max(Span::secs(1)).min(bound);
             (plan.heal, plan.duration) = (Some(heal), heal.at.since(Instant::ZERO) + heal.within);

@@ -101,15 +101,12 @@ impl Parser<'_> {
     }
 
     fn validate_heal(&mut self, heal: &Args, raw: &Raw, end: Span) {
-        let (Some(at), Some(within)) = (span(heal, "at"), span(heal, "within")) else { return };
-        let place = |key| raw.get(key).unwrap_or(raw);
-        if at >= end {
-            let error = place("at").error(format!("the heal at {at} is not before the end of the run at {end}"));
+        if let Some(at) = span(heal, "at").filter(|&at| at >= end) {
+            let error = raw
+                .get("at")
+                .unwrap_or(raw)
+                .error(format!("the heal at {at} is not before the end of the run at {end}"));
             self.error(error.help("increase `duration`, or heal earlier"));
-        } else if at + within > end {
-            let error = place("within")
-                .error(format!("the recovery deadline at {} is after the end of the run at {end}", at + within));
-            self.error(error.help(format!("increase `duration`, or allow at most {}", end - at)));
         }
     }
 

@@ -300,6 +300,16 @@ impl Scenario {
         self.recorded.as_ref()?.standing.stored_copy?.reason()
     }
 
+    /// Returns why a pass proves nothing, if the case follows a scenario that is gone.
+    pub(crate) fn lost_origin(&self) -> Option<String> {
+        self.recorded.as_ref().filter(|recorded| recorded.standing.stored_copy == Some(StoredCopy::OriginGone))?;
+        let reconnect = reconnection(&self.path, self.has_suite());
+        Some(format!(
+            "only the stored settings pass, because {} is gone; name its successor: {reconnect}",
+            self.origin()
+        ))
+    }
+
     /// Returns the arguments of `regress refresh` for this case. They repeat those of a refused
     /// refresh, unless `options` replace them.
     pub(crate) fn refresh_arguments(&self, options: &str) -> String {

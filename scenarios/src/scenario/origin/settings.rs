@@ -6,11 +6,13 @@
 
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::param::{Entry, Raw, RawKind, Value};
+use shaketable_sim::plan::safeguards::{BOUNDS, EXTEND_TO};
 
 use crate::programs::keys::PROGRAM;
 use crate::scenario::case_record::read_digest;
 
-/// The keys that state the faults, their timeline and the failure. They always stay in the case.
+/// The keys that state the faults, their timeline and the failure. They stay in the case, apart
+/// from its [bounds](Settings::is_bound).
 const QUESTION: [&[&str]; 11] = [
     &["seeds"],
     &["duration"],
@@ -19,11 +21,13 @@ const QUESTION: [&[&str]; 11] = [
     &["expect"],
     &["recorded"],
     &["heal", "at"],
-    &["heal", "within"],
+    WITHIN,
     &["clients", "script"],
     &["clients", "start"],
     &["clients", "until"],
 ];
+
+const WITHIN: &[&str] = &["heal", "within"];
 
 /// Returns whether a case keeps the value of this key, whatever its origin has.
 pub(super) fn always_stays(key: &[&str]) -> bool {
@@ -138,8 +142,16 @@ impl Settings {
         self.0.iter().find(|setting| setting.is_below(prefix)).map(|setting| setting.hash)
     }
 
+    /// Returns whether a setting is a bound that the user has stated. With `extend-to`, that key is
+    /// the recovery bound, and `within` only the rest of the run.
+    fn is_bound(&self, setting: &Setting) -> bool {
+        BOUNDS.iter().any(|(key, _)| setting.is_below(&[key.section, key.name]))
+            || (setting.is_below(WITHIN) && self.hash_below(&["heal", EXTEND_TO.name]).is_none())
+    }
+
     pub(super) fn fingerprint(&self) -> Fingerprint {
-        Fingerprint(self.0.iter().filter(|setting| !setting.is_question()).map(|setting| setting.hash).collect())
+        let followed = self.0.iter().filter(|setting| !setting.is_question() || self.is_bound(setting));
+        Fingerprint(followed.map(|setting| setting.hash).collect())
     }
 
     /// Returns a base for a case that has none. Searches only add keys to `[program]`, so the case
@@ -174,7 +186,9 @@ impl Settings {
         let has_script = [self, present].iter().any(|side| side.hash_below(&["clients", "script"]).is_some());
         let both_heal = [self, present].iter().all(|side| side.hash_below(&["heal"]).is_some());
         let may_follow = |setting: &Setting| match &setting.key[..] {
-            _ if setting.is_question() => false,
+            // A bound holds only for the faults that it was written for, so a case gains none.
+            _ if setting.is_below(WITHIN) && !both_heal => false,
+            _ if setting.is_question() => present.is_bound(setting) && self.get(&setting.key).is_some(),
             [table, _] if table == "heal" => both_heal,
             [table, key] if table == "clients" && (has_script || workload != present_workload) => {
                 CLIENT_SOFTWARE.contains(&key.as_str())
@@ -185,7 +199,10 @@ impl Settings {
         // The order of the origin's groups numbers the nodes.
         for setting in present.0.iter().chain(self.0.iter().filter(|own| present.get(&own.key).is_none())) {
             let [own, new] = [self, present].map(|side| side.get(&setting.key));
-            let follows = may_follow(setting) && base.agrees_with(self, setting);
+            // A stated `within` also replaces the default bound.
+            let replaced =
+                self.0.iter().find(|own| setting.is_below(WITHIN) && own.is_below(&["heal", EXTEND_TO.name]));
+            let follows = may_follow(setting) && base.agrees_with(self, replaced.unwrap_or(setting));
             settings.extend(if follows { new } else { own }.cloned());
             if !follows && may_follow(setting) && !base.agrees_with(present, setting) {
                 changed_in_both.push(setting.key.join("."));

@@ -90,6 +90,7 @@ pub(crate) fn case_body(
 pub(super) fn render_settings(scenario: &Scenario) -> String {
     let mut text = String::new();
     settings(&mut text, scenario, Seed(0), false);
+    table(&mut text, "expect", &scenario.bounds());
     text
 }
 

@@ -184,6 +184,7 @@ impl Hunt<'_> {
             missed_requirement: false,
             cause: None,
             restore: Restore::Unchecked,
+            dropped_commands: Vec::new(),
             waits: None,
         };
         self.cases.confirm(runner.until_interrupt(), &scenario, &mut attempt)?;

@@ -5,6 +5,7 @@
 //! - In the first round they alternate, so that even a small budget reaches each.
 //! - The order depends only on counts, so it is the same every time.
 
+use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
@@ -84,6 +85,12 @@ impl Lane {
         if self.runs == 0 {
             let remedy = "resume the hunt with a larger budget";
             Remark::new(RemarkClass::Gap, Remark::NO_RUNS, "no run has ended", remedy).add_to(&mut coverage);
+        }
+        for (key, _) in BOUNDS.iter().filter(|_| scenario.strategy != Strategy::File) {
+            if scenario.plan.clients.mix.get(key.stored).is_some() {
+                let reason = format!("`{}` in [expect], which applies only to the scenario's own faults", key.name);
+                Remark::new(RemarkClass::Gap, "untested-bound", &reason, "check it with `run`").add_to(&mut coverage);
+            }
         }
         if let Some(requirements) = Requirements::of(scenario) {
             // With the stated faults, these are the runs of a sweep, and need the same evidence.

@@ -153,6 +153,11 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             } else if !keeps_generator {
                 reset_generator(scenario);
             }
+            // A wrong response may follow the planned end, but a script's lines must not.
+            if matches!(&run.verdict, Verdict::Violation(it) if it.check != "liveness") && !scenario.protocol.hosted {
+                let last = script.iter().map(|line| line.at.since(Instant::ZERO)).max();
+                scenario.plan.duration = scenario.plan.duration.max(last.unwrap_or_default());
+            }
             scenario.script = Some(script);
         });
         shrinker.try_one(change, MANY);

@@ -106,8 +106,10 @@ pub fn judge(facts: Facts) -> Outcome {
         Facts { has_inconclusive_run: true, .. } | Facts { expected: Some(Expected::Pending), .. } => {
             Outcome::Inconclusive
         }
-        Facts { has_valid_run: false, .. } | Facts { has_gap: true, .. } => Outcome::NothingTested,
+        Facts { has_gap: true, .. } => Outcome::NothingTested,
+        // The violation is evidence itself, even if no operation has completed.
         Facts { expected: Some(Expected::Caught), .. } => Outcome::Caught,
+        Facts { has_valid_run: false, .. } => Outcome::NothingTested,
         Facts { expected: None, .. } => Outcome::Passed,
     }
 }

@@ -39,7 +39,7 @@ fn a_good_result_needs_a_valid_run_and_no_doubt() {
     let clean = Facts { has_valid_run: true, ..Facts::default() };
     for facts in all_facts() {
         assert_eq!(judge(facts) == Outcome::Passed, facts == clean, "{facts:?}");
-        let rest = Facts { has_violation: false, has_seeds_left: false, ..facts };
+        let rest = Facts { has_violation: false, has_seeds_left: false, has_valid_run: true, ..facts };
         let is_caught = rest == Facts { expected: Some(Expected::Caught), ..clean };
         assert_eq!(judge(facts) == Outcome::Caught, is_caught, "{facts:?}");
     }

@@ -2,11 +2,13 @@
 //!
 //! The results and the output formats of all commands take them from [`Evidence`], so they agree.
 
+mod omissions;
+
 use serde_json::{Value, json};
 use shaketable_sim::protocol::internal::{
     EvidenceCounter as Counter, Remark, RemarkClass, TESTS_BEFORE_FAULTS, split_property,
 };
-use shaketable_sim::run::{Coverage, NeverStruck, Obstacle};
+use shaketable_sim::run::{Coverage, NeverStruck};
 
 use super::properties::PropertyResult;
 use crate::text::{Tint, counted, grouped};
@@ -84,7 +86,8 @@ impl Evidence<'_> {
         let faults = self.uninjected_fault().or_else(|| self.no_effective_fault().filter(|_| !is_explained));
         let phases = [self.workload(), self.early_end(), self.final_checks()];
         let checks = [self.unevaluated_properties(), self.unchecked_durability()];
-        [faults].into_iter().chain(phases).chain(checks).flatten().chain(remarked).collect()
+        let others = phases.into_iter().chain(checks).flatten().chain(remarked);
+        faults.into_iter().chain(others).chain(self.skipped_faults()).chain(self.exemptions()).collect()
     }
 
     /// Returns the remarks other than gaps. They also apply if no run has passed.
@@ -110,6 +113,16 @@ impl Evidence<'_> {
 
     /// Describes what the passing runs have tested. `None` if there is no such run.
     pub(crate) fn summary(self) -> Option<String> {
+        let (passed, untested) = (self.count(Counter::Passed), self.count(Counter::NothingTested));
+        if (1..passed).contains(&untested) {
+            let tested = counted(passed - untested, "passing run");
+            return Some(format!("{tested}; {} more had no violation, but tested nothing", grouped(untested)));
+        }
+        let phases = [Counter::FaultActed, Counter::WorkloadCompleted, Counter::FinalChecksCompleted];
+        if untested == 0 && phases.iter().all(|phase| phase.is_in_all_runs(self.0)) && self.properties(|_| true).1 == 0
+        {
+            return Some(format!("{}, with effective faults and final checks", counted(passed, "passing run")));
+        }
         let mut parts = vec![format!("{} with effective faults", grouped(self.count(Counter::FaultActed)))];
         if self.has(Counter::HasWorkload) {
             parts.push(format!("{} with a completed workload", grouped(self.count(Counter::WorkloadCompleted))));
@@ -117,7 +130,8 @@ impl Evidence<'_> {
         if self.has(Counter::HasFinalChecks) {
             parts.push(format!("{} with final checks", grouped(self.count(Counter::FinalChecksCompleted))));
         }
-        let mut text = format!("{}: {}", counted(self.count(Counter::Passed), "passing run"), parts.join(", "));
+        let runs = counted(passed, if untested > 0 { "completed run" } else { "passing run" });
+        let mut text = format!("{runs}: {}", parts.join(", "));
         if let (evaluated, all @ 1..) = self.properties(|_| true) {
             text += &format!("; {} of {} properties evaluated", grouped(evaluated), grouped(all));
         }
@@ -130,6 +144,7 @@ impl Evidence<'_> {
         if self.remarks().next().is_some() {
             object["remarks"] = self.remarks().map(remark).collect();
         }
+        self.add_omissions(object);
         if !self.has(Counter::Passed) && self.gaps().is_empty() {
             return;
         }
@@ -163,33 +178,6 @@ impl Evidence<'_> {
         let results = rows.iter().map(PropertyResult::of);
         let evaluated = results.filter(|result| matches!(result, PropertyResult::Held | PropertyResult::Violated));
         (evaluated.count() as u64, rows.len() as u64)
-    }
-
-    fn uninjected_fault(self) -> Option<Gap> {
-        let is_required = |fault: &&NeverStruck| self.0.milestones.contains_key(required_key(fault.number).as_str());
-        let fault = self.0.never_struck.iter().find(is_required)?;
-        let what = if fault.reason >= Obstacle::Ignored { "had no effect" } else { "was never injected" };
-        let waiver = "correct the fault, or allow this with `every-fault-strikes = false` in [expect]";
-        Some(Gap {
-            kind: UNINJECTED_FAULT.to_owned(),
-            reason: format!("fault {} ({}) {what}: {}", fault.number, fault.kind, fault.reason),
-            remedy: self.remedy_for(fault).unwrap_or_else(|| waiver.to_owned()),
-            prevents_pass: true,
-        })
-    }
-
-    /// Returns the change of the scenario that would let a fault take effect, if that is known.
-    pub(crate) fn remedy_for(self, fault: &NeverStruck) -> Option<String> {
-        match fault.reason {
-            Obstacle::MaxDown => Some("add `max-down = \"any\"` to the fault".to_owned()),
-            Obstacle::Ignored | Obstacle::Unfinished => {
-                let remarks = Remark::all(RemarkClass::Gap, self.0).into_iter();
-                let own =
-                    remarks.filter(|remark| remark.kind == Remark::IGNORED_COMMAND && remark.reason == fault.kind);
-                own.map(|remark| remark.remedy).reduce(|all, next| format!("{all}, or {next}"))
-            }
-            _ => None,
-        }
     }
 
     fn no_effective_fault(self) -> Option<Gap> {

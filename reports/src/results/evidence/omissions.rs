@@ -1,0 +1,122 @@
+//! The gaps that name something: a stated fault that runs lack, or a node that need not recover.
+
+use serde_json::{Map, Value, json};
+use shaketable_sim::protocol::internal::{EvidenceCounter as Counter, Remark, RemarkClass, RunsBy, skipped_faults};
+use shaketable_sim::run::{NeverStruck, Obstacle};
+use shaketable_sim::sort::CompactSort;
+
+use super::{Evidence, Gap, UNINJECTED_FAULT, required_key};
+use crate::text::{counted, grouped, visible};
+
+const EXEMPT: &str = "exempt-recovery";
+const WAIVER: &str = "allow this with `every-fault-strikes = false` in [expect]";
+
+/// The maximum number of nodes and clients that a gap lists.
+const MAX_NAMES: usize = 12;
+
+impl Evidence<'_> {
+    pub(super) fn uninjected_fault(self) -> Option<Gap> {
+        let is_required = |fault: &&NeverStruck| self.0.milestones.contains_key(required_key(fault.number).as_str());
+        let fault = self.0.never_struck.iter().find(is_required)?;
+        let what = if fault.reason >= Obstacle::Ignored { "had no effect" } else { "was never injected" };
+        Some(Gap {
+            kind: UNINJECTED_FAULT.to_owned(),
+            reason: format!("fault {} ({}) {what}: {}", fault.number, fault.kind, fault.reason),
+            remedy: match (fault.reason, self.remedy_for(fault)) {
+                (Obstacle::NoTrigger | Obstacle::TooLate | Obstacle::NoTarget, Some(aim)) => {
+                    format!("{aim}, or {WAIVER}")
+                }
+                (_, remedy) => remedy.unwrap_or_else(|| format!("correct the fault, or {WAIVER}")),
+            },
+            prevents_pass: true,
+        })
+    }
+
+    /// Returns the change of the scenario that would let a fault take effect, if that is known.
+    pub(crate) fn remedy_for(self, fault: &NeverStruck) -> Option<String> {
+        let remedy = match fault.reason {
+            Obstacle::NoTrigger => "check the trigger, and leave it more time before the heal",
+            Obstacle::TooLate => "move the fault, or set a later `at` in [heal]",
+            Obstacle::NoTarget => {
+                "wait for the target, as with `when = { role = \"leader\" }`, and write `since` instead of `at`"
+            }
+            Obstacle::MaxDown if self.0.disks_wiped + self.0.records_rotted > 0 => {
+                "a node that has lost data still counts as down, so add `max-down = \"any\"` to the fault"
+            }
+            Obstacle::MaxDown => "add `max-down = \"any\"` to the fault",
+            _ => {
+                let remarks = Remark::all(RemarkClass::Gap, self.0).into_iter();
+                let own =
+                    remarks.filter(|remark| remark.kind == Remark::IGNORED_COMMAND && remark.reason == fault.kind);
+                let remedies = own.map(|remark| remark.remedy).reduce(|all, next| format!("{all}, or {next}"));
+                return remedies.filter(|_| fault.reason >= Obstacle::Ignored);
+            }
+        };
+        Some(remedy.to_owned())
+    }
+
+    /// Returns a gap for each stated fault that only some seeds lack, with its commonest reason.
+    pub(super) fn skipped_faults(self) -> Vec<Gap> {
+        let mut skipped = skipped_faults(self.0);
+        skipped.retain(|(fault, _)| self.0.never_struck.iter().all(|never| never.number != fault.number));
+        let gap = |reasons: &[(NeverStruck, u64)]| {
+            let (fault, _) = reasons.iter().max_by_key(|(_, seeds)| *seeds).expect("a chunk is not empty");
+            let seeds = grouped(reasons.iter().map(|(_, seeds)| seeds).sum());
+            let what = if fault.reason >= Obstacle::Ignored { "had no effect" } else { "was skipped" };
+            let (all, mostly) = (counted(self.count(Counter::Passed), "completed seed"), reasons.len() > 1);
+            let link = if mostly { ", mostly because" } else { ":" };
+            Gap {
+                kind: "skipped-fault".to_owned(),
+                reason: format!(
+                    "fault {} ({}) {what} in {seeds} of {all}{link} {}",
+                    fault.number, fault.kind, fault.reason
+                ),
+                remedy: self.remedy_for(fault).unwrap_or_else(|| "correct the fault".to_owned()),
+                prevents_pass: false,
+            }
+        };
+        skipped.chunk_by(|(one, _), (other, _)| one.number == other.number).map(gap).collect()
+    }
+
+    /// Returns the gap of the nodes and clients that did not have to recover.
+    pub(super) fn exemptions(self) -> Option<Gap> {
+        let mut names = Vec::from_iter(RunsBy::Exemption.get(self.0).into_iter().map(|(name, _)| name));
+        names.compact_sort_by_key(|name| (name.trim_end_matches(|c: char| c.is_ascii_digit()), name.len()));
+        let (runs, all) = (self.count(Counter::HasExemption), self.count(Counter::Passed));
+        let mut list = visible(&names[..names.len().min(MAX_NAMES)].join(", "));
+        list.extend((names.len() > MAX_NAMES).then(|| format!(" and {} more", names.len() - MAX_NAMES)));
+        let is_always = RunsBy::Exemption.get(self.0).iter().all(|&(_, exempt)| exempt == runs);
+        let which = if is_always { list } else { format!("some of {list}") };
+        let share = if all > 1 { format!(" in {} of {}", grouped(runs), counted(all, "run")) } else { String::new() };
+        (runs > 0).then(|| Gap {
+            kind: EXEMPT.to_owned(),
+            reason: format!("the recovery of {which}{share}, which a permanent fault or lost data exempts"),
+            remedy: "to check it, let such faults end".to_owned(),
+            prevents_pass: false,
+        })
+    }
+
+    /// Adds `skipped-faults` and `exempt` to the object of a scenario, if it has any.
+    pub(super) fn add_omissions(self, object: &mut Value) {
+        let entry = |(NeverStruck { number, kind, reason }, seeds)| json!({ "number": number, "kind": kind, "reason": reason, "seeds": seeds });
+        let skipped = Vec::from_iter(skipped_faults(self.0).into_iter().map(entry));
+        if !skipped.is_empty() {
+            object["skipped-faults"] = skipped.into();
+        }
+        let exempt = RunsBy::Exemption.get(self.0).into_iter().map(|(name, runs)| (name.to_owned(), runs.into()));
+        if self.has(Counter::HasExemption) {
+            object["exempt"] = Map::from_iter(exempt).into();
+        }
+    }
+
+    /// Lists what a single passing run lacks of its stated faults and of its recovery.
+    pub fn omissions_of_run(self) -> Vec<String> {
+        let fault = |(fault, _): (NeverStruck, u64)| {
+            let remedy = self.remedy_for(&fault).map(|remedy| format!("; {remedy}")).unwrap_or_default();
+            format!("fault {} ({}), because {}{remedy}", fault.number, fault.kind, fault.reason)
+        };
+        let gaps =
+            self.gaps().into_iter().filter(|gap| [EXEMPT, Remark::UNFINISHED_CHANGE].contains(&gap.kind.as_str()));
+        skipped_faults(self.0).into_iter().map(fault).chain(gaps.map(|gap| gap.text())).collect()
+    }
+}
