@@ -71,10 +71,10 @@ fn explain_knows_every_signature_gap_and_pattern() {
     names.extend(literals_after("RemarkClass::Gap,", "scenarios/src", ".rs"));
     names.extend(literals_after("RemarkClass::Gap,", "sim/src", ".rs"));
     names.extend(literals_after("list_gap((", "scenarios/src", ".rs"));
-    names.extend(literals_after("kind:", "reports/src/results", "evidence.rs"));
-    for directory in ["sim/src", "reports/src/results"] {
+    names.extend(literals_after("kind:", "reports/src/results/evidence", ".rs"));
+    for (directory, ending) in [("sim/src", "/evidence.rs"), ("reports/src/results/evidence", ".rs")] {
         names.extend(
-            literals_after(": &str =", directory, "/evidence.rs")
+            literals_after(": &str =", directory, ending)
                 .into_iter()
                 .filter(|name| name.contains('-') && !name.contains(' ')),
         );

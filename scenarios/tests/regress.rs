@@ -208,7 +208,7 @@ fn a_case_of_a_protocol_follows_its_scenario_and_keeps_its_overrides() {
     assert_eq!(shaketable(&["regress", "run", case]).code, Some(2));
     std::fs::remove_file(scenario).expect("a file");
     let output = shaketable(&["regress", "run", case]);
-    assert!(output.code == Some(0) && output.stderr.contains("the original scenario is gone"), "{}", output.stderr);
+    assert!(output.code == Some(3) && output.stderr.contains("the original scenario is gone"), "{}", output.stderr);
     let report = run("ci --junit=junit.xml --summary=summary.md");
     assert_eq!(report["regressions"]["cases"][0]["stored-settings"], "the original scenario is gone");
     for report in [output.stdout, text(&project.join("junit.xml")), text(&project.join("summary.md"))] {

@@ -106,9 +106,11 @@ fn a_disabled_invariant_does_not_hide_an_enabled_one() {
 #[test]
 fn a_disabled_invariant_causes_no_false_violation() {
     let mut results = run("selection-false", NOT_VIOLATED, false);
-    // With this bug, n1 wins its first campaign, and ignores the command for the second.
-    let index = results.iter().position(|result| result["protocol"] == "raft/votes-by-length").expect("it ran");
-    assert_eq!(results.remove(index)["evidence"]["gaps"][0]["kind"], "uninjected-fault");
+    // With these bugs, a node wins its first campaign, and ignores the command for the second.
+    for protocol in ["raft/votes-by-length", "synod/stale-promise-counted"] {
+        let index = results.iter().position(|result| result["protocol"] == protocol).expect("it ran");
+        assert_eq!(results.remove(index)["evidence"]["gaps"][0]["kind"], "uninjected-fault");
+    }
     assert_as_expected(&results);
 }
 

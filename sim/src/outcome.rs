@@ -76,8 +76,10 @@ pub struct DroppedCommand {
     pub at: Instant,
     /// The type of its fault.
     pub kind: &'static str,
-    /// The node that has given it up after accepting it. `None` if its recipient has ignored it.
-    pub aborted_by: Option<NodeId>,
+    /// The node that has dropped it. `None` if it still waited for a paused node at the end.
+    pub node: Option<NodeId>,
+    /// Whether the node had accepted it first.
+    pub is_aborted: bool,
     /// The change of the scenario that would let it take effect.
     pub remedy: &'static str,
 }

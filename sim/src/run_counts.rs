@@ -11,9 +11,11 @@ use crate::sort::CompactSort;
 pub enum RunsBy {
     /// The runs that exceeded an assumption, by the signature of the violation that this excuses.
     BrokenProperty,
+    /// The runs that lost their quorum, by the signature of the property that this left undecided.
+    UndecidedProperty,
     /// The passing runs, by each node or client that did not have to recover.
     Exemption,
-    /// The passing runs, by each stated fault that they lack. See [`skipped_faults`].
+    /// The runs, by each stated fault that they lack. See [`skipped_faults`].
     SkippedFault,
 }
 
@@ -22,6 +24,7 @@ impl RunsBy {
     pub(crate) fn prefix(self) -> &'static str {
         match self {
             Self::BrokenProperty => "evidence\tbroken\t",
+            Self::UndecidedProperty => "evidence\tundecided\t",
             Self::Exemption => "evidence\texempt\t",
             Self::SkippedFault => "evidence\tskipped\t",
         }

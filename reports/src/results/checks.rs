@@ -8,6 +8,7 @@ use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::protocol::internal::Outage;
+use shaketable_sim::protocol::internal::RunsBy;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sorted::Map;
 
@@ -64,6 +65,8 @@ pub struct Verdicts<'a> {
     pub excused: bool,
     /// The signatures that those runs have broken, each with its number of runs.
     pub broken: Vec<(&'a str, u64)>,
+    /// The same for the runs that ended without a quorum while clients were waiting.
+    pub undecided: Vec<(&'a str, u64)>,
     /// Whether any operation completed.
     pub served: bool,
     /// Whether the passing runs [show a recovery](Verdicts::show_recovery).
@@ -90,6 +93,7 @@ impl<'a> From<&'a Tested> for Verdicts<'a> {
             violations: own().map(|found| found.signature.as_str()).collect(),
             excused: tested.exceeded.is_some(),
             broken: tested.excused_violations(),
+            undecided: RunsBy::UndecidedProperty.get(&tested.coverage),
             served: tested.coverage.completed_ops > 0,
             recovered: Verdicts::show_recovery(&tested.coverage),
         }
@@ -118,6 +122,9 @@ impl Check {
         if let seeds @ 1.. = runs.broken.iter().filter(|(name, _)| self.covers(name)).map(|(_, seeds)| seeds).sum() {
             let why = format!("broken in {} that exceeded an assumption", counted(seeds, "seed"));
             return CheckResult::Excused(why, seeds);
+        }
+        if let Some((_, seeds)) = runs.undecided.iter().find(|(name, _)| self.covers(name)) {
+            return CheckResult::NotChecked(format!("the quorum was lost in {}", counted(*seeds, "seed")));
         }
         CheckResult::NotChecked(match (&self.skipped, self.stage, runs.violations.first()) {
             (Some(why), ..) => why.clone(),

@@ -100,9 +100,10 @@ impl RunSummary {
     #[must_use]
     pub fn with_dropped_commands(mut self, commands: &[DroppedCommand]) -> RunSummary {
         let Some(timeline) = &mut self.timeline else { return self };
-        timeline.extend(commands.iter().map(|&DroppedCommand { at, kind, aborted_by, remedy }| {
-            let (kind, text) = match aborted_by {
-                Some(node) => ("aborted", format!("{node} aborts the membership change; {remedy}")),
+        timeline.extend(commands.iter().map(|&DroppedCommand { at, kind, node, is_aborted, remedy }| {
+            let (kind, text) = match node {
+                Some(node) if is_aborted => ("aborted", format!("{node} aborts the membership change; {remedy}")),
+                Some(node) => ("ignored", format!("{node} ignores {kind}; {remedy}")),
                 None => ("ignored", format!("{kind} is ignored; {remedy}")),
             };
             Entry { at, kind, text, until: None }

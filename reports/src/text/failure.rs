@@ -164,7 +164,7 @@ fn never_struck(scenario: &Tested, style: Style) -> Option<Block> {
     let are_commands = faults.iter().all(|fault| fault.reason >= Obstacle::Ignored);
     block.title(
         Tint::Doubtful,
-        if are_commands { "without an effect" } else { "never injected" },
+        if are_commands { "not carried out" } else { "never injected" },
         &format!("{} in {}", counted(faults.len() as u64, "fault"), counted(scenario.seeds.ran, "seed")),
     );
     block.line("scenario", &scenario.name);

@@ -7,6 +7,7 @@
 pub(crate) mod closing;
 pub(crate) mod finding;
 
+use shaketable_sim::protocol::internal::RunsBy;
 use shaketable_sim::protocol::internal::TO_REVIEW;
 
 use super::cells::labelled;
@@ -83,7 +84,13 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
         reproduce.into_iter().for_each(|command| block.reproduce(command));
         block
     };
-    let exceeded = scenario.exceeded.as_ref().map(|why| notice("assumption exceeded", why));
+    let exceeded = scenario.exceeded.as_ref().map(|why| {
+        let mut block = notice("assumption exceeded", why);
+        let broke = |(signature, runs)| format!("{} in {}", visible(signature), counted(runs, "run"));
+        block.lines("broke", &Vec::from_iter(RunsBy::BrokenProperty.get(&scenario.coverage).into_iter().map(broke)));
+        block.line("help", super::failure::BEYOND_ASSUMPTIONS);
+        block
+    });
     let inconclusive = scenario.inconclusive.as_ref().map(|why| notice("inconclusive", why));
     let wavering = scenario.wavering.as_ref().map(|wavering| {
         let mut block = Block::new(style);

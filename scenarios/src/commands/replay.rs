@@ -357,6 +357,7 @@ fn gaps(scenario: &Scenario, run: &Run<AnyService>) -> Vec<String> {
         violations: Vec::new(),
         excused: false,
         broken: Vec::new(),
+        undecided: Vec::new(),
         served: run.coverage.completed_ops > 0,
         recovered: Verdicts::show_recovery(&run.coverage),
     };

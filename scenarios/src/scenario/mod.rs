@@ -90,6 +90,14 @@ impl Scenario {
         self.protocol.misfits(config, plan, (self.workload, self.script.as_deref()))
     }
 
+    /// Returns whether these sampled parameters and this plan may replace the scenario's. They may
+    /// be unsafe only if the user's own are.
+    pub(crate) fn admits_sample(&self, config: &Args, plan: &Plan) -> bool {
+        let is_safe = |config, plan: &Plan| self.misfits(config, &plan.within_assumptions()).is_empty();
+        self.misfits(config, plan).is_empty()
+            && (!plan.checks_beyond_assumptions() || is_safe(config, plan) || !is_safe(&self.config, &self.plan))
+    }
+
     /// Returns the protocol's fault model: the faults that it tolerates.
     pub(crate) fn fault_model(&self) -> FaultModel {
         self.protocol.tolerated_faults(&self.config, &self.plan)

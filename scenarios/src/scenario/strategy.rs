@@ -215,7 +215,7 @@ impl Scenario {
         let own = protocol.tolerated_faults(config, plan);
         let draw = |draw| swarm.config(config, protocol.params, protocol.dials, seed, draw);
         let fits = |config: &Args| {
-            self.misfits(config, plan).is_empty()
+            self.admits_sample(config, plan)
                 && protocol.tolerated_faults(config, plan).still_tolerates(&plan.faults, &own)
         };
         (0..DRAWS).map(draw).find(fits).unwrap_or_else(|| config.clone())

@@ -7,7 +7,7 @@ pub(crate) mod counts;
 pub(crate) mod first_runs;
 mod hex;
 pub(crate) mod shards;
-mod single_seed;
+pub(crate) mod single_seed;
 mod tally;
 
 use std::num::NonZeroUsize;

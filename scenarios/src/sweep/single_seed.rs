@@ -1,44 +1,54 @@
-//! Judges each passing run of a sweep on its own, as `replay` does.
+//! Judges each run of a sweep on its own, as `replay` does.
 
 use shaketable_reports::Outcome;
 use shaketable_sim::protocol::internal::{EvidenceCounter, count_skipped_fault};
-use shaketable_sim::run::{Coverage, Obstacle};
+use shaketable_sim::run::{Coverage, NeverStruck, Obstacle, Run, Verdict};
 
 use super::counts::{Counts, Part, Terms};
+use crate::registry::AnyService;
 use crate::scenario::{Expected, Scenario, Strategy};
 
 /// The sweep of a single seed of a scenario.
 pub(super) struct SingleSeed {
     part: Part,
-    /// Whether the stated faults are part of each run, instead of being optional or replaced.
-    needs_each_fault: bool,
 }
 
 impl SingleSeed {
     /// Returns `None` for saved cases and expected violations, whose passes need no evidence.
     pub(super) fn of(scenario: &Scenario) -> Option<SingleSeed> {
-        if scenario.recorded.is_some() || !matches!(scenario.expect.verdict, Expected::Pass) {
+        if !must_pass(scenario) {
             return None;
         }
         // The fresh seeds of `ci` need no evidence together, but each has an outcome.
         let mut scenario = scenario.clone();
         scenario.expect.requires_evidence = true;
-        Some(SingleSeed {
-            part: Part { terms: Terms::new(&scenario, 0, 1), counts: Counts::default() },
-            needs_each_fault: scenario.strategy == Strategy::File && !scenario.has_optional_faults(),
-        })
+        Some(SingleSeed { part: Part { terms: Terms::new(&scenario, 0, 1), counts: Counts::default() } })
     }
 
-    /// Adds to the coverage of a passing run whether it is *nothing tested*, and which stated
-    /// faults it lacks. Returns whether it has run the stated scenario, so that its figures count.
-    pub(super) fn judge(&mut self, coverage: &mut Coverage, operations: u64) -> bool {
+    /// Adds to the coverage of a passing run whether it is *nothing tested*.
+    pub(super) fn judge(&mut self, coverage: &mut Coverage, operations: u64) {
         let counts = Counts { ran: 1, coverage: coverage.clone(), counted_ops: operations, ..Counts::default() };
         self.part.counts = counts;
         EvidenceCounter::NothingTested.count_if(self.part.outcome().0 != Outcome::Passed, coverage);
-        // A fault for one type of message was in force, even if no such message was sent.
-        let absent = self.part.counts.coverage.never_struck.iter();
-        let skipped = Vec::from_iter(absent.filter(|it| self.needs_each_fault && it.reason != Obstacle::NoMessage));
-        skipped.iter().for_each(|fault| count_skipped_fault(fault, coverage));
-        skipped.is_empty()
     }
+}
+
+fn must_pass(scenario: &Scenario) -> bool {
+    scenario.recorded.is_none() && matches!(scenario.expect.verdict, Expected::Pass)
+}
+
+/// Counts in `total` the stated faults that a run lacks. Returns whether it has run the stated
+/// scenario, so that its figures count.
+pub(crate) fn count_skipped_faults(scenario: &Scenario, run: &Run<AnyService>, total: &mut Coverage) -> bool {
+    // Otherwise the stated faults are optional, or replaced by generated ones.
+    if !must_pass(scenario) || scenario.strategy != Strategy::File || scenario.has_optional_faults() {
+        return true;
+    }
+    // A fault for one type of message was in force, even if no such message was sent.
+    let is_skipped = |it: &&NeverStruck| it.number <= scenario.plan.faults.len() && it.reason != Obstacle::NoMessage;
+    let skipped = Vec::from_iter(run.coverage.never_struck.iter().filter(is_skipped));
+    // A run that has ended early says nothing about the aim of its later faults.
+    let was_due = |it: &&&NeverStruck| run.verdict == Verdict::Pass || it.reason > Obstacle::TooLate;
+    skipped.iter().filter(was_due).for_each(|fault| count_skipped_fault(fault, total));
+    skipped.is_empty()
 }

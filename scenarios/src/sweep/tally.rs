@@ -13,7 +13,7 @@ use super::case_store::Cases;
 use super::causes::{self, CauseCount, Causes};
 use super::confirmation::deferred_signature;
 use super::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
-use super::single_seed::SingleSeed;
+use super::single_seed::{SingleSeed, count_skipped_faults};
 use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::{Reproduction, from_seed};
 use crate::execution::run_once::Subject;
@@ -91,7 +91,7 @@ impl<'a> Tally<'a> {
         if self.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 
-    /// Adds the coverage of a run. Returns `false` if it has passed without some stated fault.
+    /// Adds the coverage of a run. Returns `false` if it lacks a stated fault.
     fn add_coverage(&mut self, attempt: &Attempt) -> bool {
         let mut coverage = attempt.run.coverage.clone();
         // Faults that a seed draws follow those of the file. Other strategies replace some of
@@ -99,8 +99,10 @@ impl<'a> Tally<'a> {
         let written = if self.scenario.strategy == Strategy::File { self.scenario.plan.faults.len() } else { 0 };
         coverage.never_struck.retain(|fault| fault.number <= written);
         let has_passed = attempt.deterministic && attempt.run.verdict == Verdict::Pass;
-        let single_seed = self.single_seed.as_mut().filter(|_| has_passed);
-        let is_as_stated = single_seed.is_none_or(|it| it.judge(&mut coverage, operations(&attempt.run.coverage)));
+        if let Some(single_seed) = self.single_seed.as_mut().filter(|_| has_passed) {
+            single_seed.judge(&mut coverage, operations(&attempt.run.coverage));
+        }
+        let is_as_stated = count_skipped_faults(self.scenario, &attempt.run, &mut coverage);
         self.counts.coverage.add(&coverage);
         is_as_stated
     }

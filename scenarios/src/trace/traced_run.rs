@@ -331,6 +331,7 @@ fn properties(
         violations: violation.iter().map(|violation| &*violation.signature).collect(),
         excused: verdict == Some("assumption-exceeded"),
         broken: Vec::new(),
+        undecided: Vec::new(),
         served: recording.operations.iter().any(|operation| operation.to.is_some()),
         recovered: !annotations.is_recovery_unobserved,
     };

@@ -204,6 +204,7 @@ impl Collector {
                 violations: violations.map(String::as_str).collect(),
                 excused: lane.exceeded.is_some(),
                 broken: RunsBy::BrokenProperty.get(&lane.coverage),
+                undecided: RunsBy::UndecidedProperty.get(&lane.coverage),
                 served: lane.completed > 0,
                 recovered: Verdicts::show_recovery(&lane.coverage),
             };

@@ -76,7 +76,12 @@ fn varied(seed: u64) -> String {
          [[fault]]\ncrash = { node = 'all', at = '300ms', for = '50ms', max-down = 'any' }\n",
         "[[fault]]\npause = { node = 'leader', at = '200ms', for = '400ms' }\n[expect]\nmax-outage = '700ms'\n",
     ];
-    format!("seeds = '0..{SEEDS}'\n{}{}", String::from_iter(kept), extra[(seed % 3) as usize])
+    let text = format!("seeds = '0..{SEEDS}'\n{}{}", String::from_iter(kept), extra[(seed % 3) as usize]);
+    match (seed % 6 == 4, text.contains("[check]\n")) {
+        (false, _) => text,
+        (true, true) => text.replace("[check]\n", "[check]\nbeyond-assumptions = true\n"),
+        (true, false) => text + "[check]\nbeyond-assumptions = true\n",
+    }
 }
 
 #[test]

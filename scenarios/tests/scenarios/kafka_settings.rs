@@ -10,7 +10,7 @@ duplicate = "1%"
 [[fault]]
 crash = { node = "random(broker)", disk = "keep-unsynced", every = ["500ms", "1s"], for = ["50ms", "600ms"] }
 [[fault]]
-isolate = { node = "partition-leader", every = ["700ms", "1500ms"], for = ["200ms", "800ms"] }
+isolate = { node = "partition-leader", every = ["400ms", "900ms"], for = ["200ms", "800ms"] }
 [heal]
 at = "3s"
 within = "6s"

@@ -64,6 +64,20 @@ fn a_case_follows_the_bounds_of_its_scenario() {
 }
 
 #[test]
+fn a_case_with_a_bound_is_refreshed_and_names_a_bound_that_it_lacks() {
+    let directory = project("refresh", BOUNDED);
+    let row = row(&directory, "run s.toml");
+    let case = row["violations"][0]["reproduce"].as_str().and_then(|line| line.split(' ').next_back());
+    text(&directory, &format!("regress add {}", case.expect("a case")), 0);
+    file(&directory, "s.toml", &format!("{BOUNDED}network.loss = '0.1%'"));
+    text(&directory, "regress refresh", 0);
+    file(&directory, "s.toml", &BOUNDED.replace("expect.max-outage = \"100ms\"", ""));
+    text(&directory, "regress refresh --accept fixed", 0);
+    file(&directory, "s.toml", BOUNDED);
+    assert_has(&text(&directory, "regress run", 0), &["does not check `max-outage`"]);
+}
+
+#[test]
 fn a_case_does_not_hold_without_its_scenario() {
     let scenario = "protocol = 'raft/votes-twice'\nraft = { elections = 'plain', election-timeout = ['150ms', '160ms'] }\n\
                     fault = [{ isolate = { node = 'leader', every = '1s', for = '500ms' } }]";

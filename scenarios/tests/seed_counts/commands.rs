@@ -16,7 +16,7 @@ fn a_command_without_an_effect_is_reported_as_ignored() {
             project("ignored", &format!("duration = '2s'\nseeds = '0..2'\n{settings}\n[[fault]]\n{command}"));
         assert_eq!(row(&directory, "run s.toml")["evidence"]["with-effective-faults"], 0, "{settings}");
         assert_has(&text(&directory, "run s.toml", 4), &["ignored the command", remedy]);
-        assert_has(&text(&directory, "replay s.toml --seed 0", 4), &["is ignored;", remedy]);
+        assert_has(&text(&directory, "replay s.toml --seed 0", 4), &[" ignores ", remedy]);
     }
 }
 

@@ -108,11 +108,13 @@ fn one_key_makes_excused_runs_ordinary_violations() {
 }
 
 #[test]
-fn a_lost_quorum_breaks_liveness_only_if_the_clients_are_stalled() {
+fn a_lost_quorum_leaves_liveness_undecided_without_the_key() {
     let wipes = "protocol = 'raft'\nseeds = '0..2'\nheal = {}\n\
                  fault = [{ wipe = { node = ['n1', 'n2'], at = '1s', for = '1s', max-down = 'any' } }]";
     let directory = project("lost-quorum", wipes);
-    assert_eq!(row(&directory, "run s.toml")["assumption-exceeded"]["broke"], json!({ "liveness/service": 2 }));
+    let excused = row(&directory, "run s.toml");
+    assert_eq!(excused["assumption-exceeded"]["broke"], json!({}), "the run ends before the recovery bound");
+    assert_eq!(check(&excused, "liveness")["why"], "the quorum was lost in 2 seeds");
     assert_has(&text(&directory, &format!("run s.toml {BEYOND}"), 1), &["liveness/service", "a total outage has not"]);
 
     let lossy = "--set=fault.1={loss={from=all,to=all,odds=6%,at=1s,permanent=true}}";
@@ -142,17 +144,36 @@ fn the_figures_omit_the_seeds_that_lack_a_stated_fault() {
         json!([{ "number": 2, "kind": "crash", "reason": "no-target", "seeds": skipped }])
     );
     assert_eq!(&all["service"]["runs"], passed);
-    let (gap, remedy) = (format!("fault 2 (crash) was skipped in {skipped} of 12"), "when = { role = \"leader\" }");
+    let (gap, remedy) = (format!("fault 2 (crash) was skipped in {skipped} seeds"), "when = { role = \"leader\" }");
     assert_has(&text(&directory, "run s.toml", 0), &[&gap, remedy, &format!("pass in {passed} of 12")]);
     assert_eq!(row(&directory, "run s.toml --set=expect.every-fault-strikes=false")["service"]["runs"], 12);
 
     let aimed = TWO_CRASHES.replace("at = \"1400ms\"", &format!("{remedy}, since = \"1400ms\""));
     let aimed = row(&project("aimed", &aimed), "run s.toml");
     assert_eq!((&aimed["outcomes"]["passed"], &aimed["service"]["runs"]), (&json!(12), &json!(12)));
-    let late =
-        TWO_CRASHES.replace("at = \"1400ms\"", "when = { role = \"candidate\" }, since = \"1400ms\", until = \"2s\"");
+    let late = TWO_CRASHES.replace("at = \"1400ms\"", &format!("{remedy}, since = \"1200ms\", until = \"1400ms\""));
     let late = row(&project("trigger", &late), "run s.toml");
     assert!((1..12).contains(&late["service"]["runs"].as_u64().expect("a count")), "{late}");
+}
+
+#[test]
+fn violations_and_hunts_count_skipped_faults_too() {
+    let directory = project("skipped-violations", TWO_CRASHES);
+    let passing = row(&directory, "run s.toml");
+    let failing = row(&directory, "run s.toml --set=expect.max-outage=1ms");
+    assert_eq!(failing["outcomes"]["violated"], 12);
+    assert_eq!(failing["skipped-faults"], passing["skipped-faults"]);
+    assert_eq!(failing["service"]["runs"], passing["service"]["runs"]);
+    let gap = format!("fault 2 (crash) was skipped in {} seeds", passing["outcomes"]["nothing-tested"]);
+    assert_has(&text(&directory, "hunt s.toml --strategy file --from 0 --runs 12", 0), &[&gap]);
+}
+
+#[test]
+fn a_hunt_samples_no_unsafe_quorums() {
+    for protocol in ["ring", "paxos"] {
+        let scenario = format!("protocol = '{protocol}'\ncheck.beyond-assumptions = true");
+        text(&project("safe-samples", &scenario), "hunt s.toml --from 0 --runs 40", 0);
+    }
 }
 
 #[test]

@@ -183,6 +183,14 @@ impl Plan {
         self.clients.mix.get(BEYOND_ASSUMPTIONS) == Some(&Value::Flag(true))
     }
 
+    /// Returns the plan without `beyond-assumptions`.
+    #[doc(hidden)]
+    pub fn within_assumptions(&self) -> Plan {
+        let mut plan = self.clone();
+        plan.clients.mix.remove(BEYOND_ASSUMPTIONS);
+        plan
+    }
+
     /// Returns the number of leader changes that a recovered cluster may have, if it is limited.
     #[doc(hidden)]
     pub fn leader_change_limit(&self) -> Option<u64> {

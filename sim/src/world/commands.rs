@@ -83,17 +83,17 @@ impl Core<'_> {
             Availability::Never => {
                 self.commands[index].waiting -= 1;
                 self.record("dropped", |line| line.text("to", node).text("why", "node down"));
-                self.ignore_command(index, "set `node` to a node that is up at that time");
+                self.ignore_command(index, Some(node), "set `node` to a node that is up at that time");
             }
             Availability::Later => self.postpone(node, Event::Command { node, command: index }),
         }
     }
 
     /// Withdraws the effect that was counted for one recipient of a command.
-    pub(super) fn ignore_command(&mut self, index: usize, remedy: &'static str) {
+    pub(super) fn ignore_command(&mut self, index: usize, node: Option<NodeId>, remedy: &'static str) {
         self.commands[index].remedy = Some(remedy);
         self.injector.withdraw_effect(self.commands[index].injected);
-        self.note_dropped_command(index, None, remedy);
+        self.note_dropped_command(index, node, false, remedy);
     }
 
     /// Marks the latest membership change as aborted, with the requests that it has repeated.
@@ -107,12 +107,12 @@ impl Core<'_> {
         for index in Vec::from_iter(same.map(|(index, _)| index)) {
             self.commands[index].abort_remedy = Some(remedy);
         }
-        self.note_dropped_command(latest, Some(node), remedy);
+        self.note_dropped_command(latest, Some(node), true, remedy);
     }
 
-    fn note_dropped_command(&mut self, index: usize, aborted_by: Option<NodeId>, remedy: &'static str) {
+    fn note_dropped_command(&mut self, index: usize, node: Option<NodeId>, is_aborted: bool, remedy: &'static str) {
         let kind = self.injector.injected()[self.commands[index].injected].kind;
-        self.diagnosis.dropped_commands.push(DroppedCommand { at: self.now, kind, aborted_by, remedy });
+        self.diagnosis.dropped_commands.push(DroppedCommand { at: self.now, kind, node, is_aborted, remedy });
     }
 
     /// Returns the requests for a membership change that a node has accepted, with their indexes.
@@ -214,7 +214,7 @@ impl Core<'_> {
     pub(super) fn count_ignored_commands(&mut self, lost: &[usize]) {
         for index in 0..self.commands.len() {
             for _ in 0..std::mem::take(&mut self.commands[index].waiting) {
-                self.ignore_command(index, "set `node` to a node that is not paused");
+                self.ignore_command(index, None, "set `node` to a node that is not paused");
             }
         }
         for (planned, fault) in self.plan.faults.iter().enumerate() {

@@ -14,11 +14,20 @@ const WAIVER: &str = "allow this with `every-fault-strikes = false` in [expect]"
 /// The maximum number of nodes and clients that a gap lists.
 const MAX_NAMES: usize = 12;
 
+/// Describes what became of a fault. An unfinished membership change may have had some effect.
+fn fate(fault: &NeverStruck, if_absent: &'static str) -> &'static str {
+    match fault.reason {
+        Obstacle::Ignored => "had no effect",
+        Obstacle::Unfinished | Obstacle::Aborted => "did not complete",
+        _ => if_absent,
+    }
+}
+
 impl Evidence<'_> {
     pub(super) fn uninjected_fault(self) -> Option<Gap> {
         let is_required = |fault: &&NeverStruck| self.0.milestones.contains_key(required_key(fault.number).as_str());
         let fault = self.0.never_struck.iter().find(is_required)?;
-        let what = if fault.reason >= Obstacle::Ignored { "had no effect" } else { "was never injected" };
+        let what = fate(fault, "was never injected");
         Some(Gap {
             kind: UNINJECTED_FAULT.to_owned(),
             reason: format!("fault {} ({}) {what}: {}", fault.number, fault.kind, fault.reason),
@@ -61,16 +70,12 @@ impl Evidence<'_> {
         skipped.retain(|(fault, _)| self.0.never_struck.iter().all(|never| never.number != fault.number));
         let gap = |reasons: &[(NeverStruck, u64)]| {
             let (fault, _) = reasons.iter().max_by_key(|(_, seeds)| *seeds).expect("a chunk is not empty");
-            let seeds = grouped(reasons.iter().map(|(_, seeds)| seeds).sum());
-            let what = if fault.reason >= Obstacle::Ignored { "had no effect" } else { "was skipped" };
-            let (all, mostly) = (counted(self.count(Counter::Passed), "completed seed"), reasons.len() > 1);
-            let link = if mostly { ", mostly because" } else { ":" };
+            let seeds = counted(reasons.iter().map(|(_, seeds)| seeds).sum(), "seed");
+            let what = fate(fault, "was skipped");
+            let link = if reasons.len() > 1 { ", mostly because" } else { ":" };
             Gap {
                 kind: "skipped-fault".to_owned(),
-                reason: format!(
-                    "fault {} ({}) {what} in {seeds} of {all}{link} {}",
-                    fault.number, fault.kind, fault.reason
-                ),
+                reason: format!("fault {} ({}) {what} in {seeds}{link} {}", fault.number, fault.kind, fault.reason),
                 remedy: self.remedy_for(fault).unwrap_or_else(|| "correct the fault".to_owned()),
                 prevents_pass: false,
             }

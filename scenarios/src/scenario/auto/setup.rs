@@ -136,7 +136,7 @@ fn parameters(
         choose(&mut config, &of_mode, rng);
         let mut fits = |nodes: &usize| {
             plan.nodes = *nodes;
-            run.misfits(&config, &plan).is_empty()
+            run.admits_sample(&config, &plan)
                 && protocol.tolerated_faults(&config, &plan).still_tolerates(&plan.faults, &own)
         };
         let nodes = if named {

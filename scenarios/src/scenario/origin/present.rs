@@ -245,6 +245,9 @@ impl<'a> CaseFile<'a> {
         let present = origin.settings().filter(|_| !has_changed || protocol == Some(origin.protocol.name));
         let present = present
             .ok_or_else(|| with_help(format!("error: {origin_name} is no scenario of the case's protocol\n")))?;
+        for bound in stored.missing_bounds(&present) {
+            tell_once(format!("note: {name} does not check `{bound}` of {origin_name}; `run` does\n"));
+        }
         let (mut text, mut changed) = (self.text.to_owned(), Vec::new());
         if has_changed {
             let base = self.fingerprint().unwrap_or_else(|| stored.assumed_base(&present));

@@ -7,6 +7,7 @@
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::param::{Entry, Raw, RawKind, Value};
 use shaketable_sim::plan::safeguards::{BOUNDS, EXTEND_TO};
+use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::PROGRAM;
 use crate::scenario::case_record::read_digest;
@@ -212,6 +213,13 @@ impl Settings {
         Merged { settings: Settings(settings), changed_in_both, overridden }
     }
 
+    /// Returns the bounds in `[expect]` that the origin states and this case lacks.
+    pub(super) fn missing_bounds(&self, present: &Settings) -> Vec<&'static str> {
+        let has = |side: &Settings, path: [&str; 2]| side.hash_below(&path).is_some();
+        let keys = BOUNDS.iter().map(|(key, _)| [key.section, key.name]);
+        keys.filter(|path| has(present, *path) && !has(self, *path)).map(|[_, name]| name).collect()
+    }
+
     /// Returns the keys whose values differ, apart from the name of the checkout.
     pub(super) fn differences(&self, other: &Settings) -> Vec<String> {
         let mut keys = Vec::new();
@@ -229,7 +237,10 @@ impl Settings {
         let mut root = Raw { at: 0..0, kind: RawKind::Table(Vec::new()) };
         self.0.iter().for_each(|setting| insert(&mut root, &setting.key, &setting.value));
         let (mut top, mut tables) = (String::new(), String::new());
-        for entry @ Entry { key, value, .. } in root.entries() {
+        // A refresh replaces these two tables at the end of the file.
+        let mut entries = Vec::from_iter(root.entries());
+        entries.compact_sort_by_key(|entry| ["expect", "recorded"].iter().position(|name| entry.key == *name));
+        for entry @ Entry { key, value, .. } in entries {
             let body = |table: &Raw| String::from_iter(table.entries().iter().map(line));
             match &value.kind {
                 RawKind::Table(_) => tables += &format!("\n[{}]\n{}", quoted_key(key), body(value)),

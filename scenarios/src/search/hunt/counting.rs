@@ -11,6 +11,7 @@ use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::registry::Diagnosis;
 use crate::runtime::Cancelled;
+use crate::sweep::single_seed::count_skipped_faults;
 
 pub(super) fn count_doubt(known: &mut Option<Doubt>, seed: u64, why: &str) {
     known.get_or_insert_with(|| Doubt { runs: 0, first: seed, why: why.to_owned() }).runs += 1;
@@ -98,6 +99,7 @@ impl<'a> Hunt<'a> {
         lane.system.add(one.scenario.runtime.identity());
         lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());
         lane.coverage.add(&counted.coverage);
+        count_skipped_faults(&one.scenario, counted, &mut lane.coverage);
         let seed = run.seed.0;
         let mut met_before = None;
         if *deterministic {

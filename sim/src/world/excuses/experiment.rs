@@ -44,11 +44,15 @@ impl Core<'_> {
         let was_violated = matches!(verdict, Verdict::Violation(_));
         let is_stalled = self.evidence.is_stalled_without_quorum;
         let has_invariant = self.nodes.as_ref().is_some_and(|nodes| nodes.doc(CONVERGENCE).is_some());
-        let (run, diagnosis) = self.finish(verdict);
+        let (mut run, diagnosis) = self.finish(verdict);
         let excuse = excuse.filter(|_| was_violated || !matches!(run.verdict, Verdict::Violation(_)));
         let broken = match &run.verdict {
             Verdict::Violation(violation) if excuse.is_some() => Some(violation.signature()),
-            Verdict::AssumptionExceeded(_) if is_stalled => Some("liveness/service".to_owned()),
+            // The run has ended before the recovery bound, so the clients might still be served.
+            Verdict::AssumptionExceeded(_) if is_stalled => {
+                RunsBy::UndecidedProperty.count("liveness/service", &mut run.coverage);
+                None
+            }
             // The checks of a history give up only on the convergence of the replicas.
             Verdict::AssumptionExceeded(_) if excuse.is_none() => Some(match has_invariant {
                 true => format!("invariant/{CONVERGENCE}"),

@@ -192,7 +192,9 @@ impl Core<'_> {
     /// Returns the faults in force that degrade a node or a link.
     pub(in crate::world) fn degrading_faults(&self) -> Vec<usize> {
         // No protocol can be required to work if a round trip outlasts its timeout.
-        let is_excessive = self.normal_delay.is_some_and(|delay| delay.times(2) > self.patience());
+        let round_trip =
+            |added: Span| (added + self.plan.network.delay.longest()).times(2) + self.plan.disk.sync.longest();
+        let is_excessive = self.normal_delay.is_some_and(|delay| round_trip(delay) > self.patience());
         let delays = self.injector.in_force().filter(|one| is_excessive && is_environment(one));
         let degrading = self.observed_health().degrading.into_iter().map(|(_, fault)| fault);
         degrading.chain(delays.map(|(index, ..)| index)).collect()

@@ -250,7 +250,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
                     _ => true,
                 });
                 if let Some(remedy) = remedy.filter(|_| self.effects.iter().all(|it| matches!(it, Effect::Note(_)))) {
-                    core.ignore_command(index, remedy);
+                    core.ignore_command(index, Some(node), remedy);
                 }
             }
             Input::Control(control) => state.on_hosted_control(control, ctx),
