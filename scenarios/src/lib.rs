@@ -105,5 +105,5 @@ pub use shaketable_sim::spec::{Objects, Spec};
 pub use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
 pub use shaketable_sim::{
     check, digest, explore, faults, history, id, node, param, plan, replicated_log, rng, run, sessions, spec, swarm,
-    tasks, time, words, workload, world,
+    tasks, time, view, words, workload, world,
 };

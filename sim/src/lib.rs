@@ -18,6 +18,7 @@ pub mod sessions;
 pub mod spec;
 pub mod swarm;
 pub mod tasks;
+pub mod view;
 
 pub mod faults;
 pub mod param;

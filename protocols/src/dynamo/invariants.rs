@@ -11,6 +11,7 @@ use shaketable_sim::history::History;
 use shaketable_sim::id::{ClientId, Key, NodeId};
 use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::view::Subject;
 
 use super::gossip::Probe;
 use super::membership::{Epoch, Ring};
@@ -274,15 +275,17 @@ impl Contract {
             let story = format!(
                 "write {op} of {key} gets dot {dot}; expected a counter above {known}, which other nodes have already seen from that coordinator"
             );
-            let violation = InvariantViolation::new(UNIQUE_DOTS, story);
+            let violation = InvariantViolation::new(UNIQUE_DOTS, story).subject(Subject::Key(key.to_string()));
             self.selection.report(violation.against_any(earlier, "used that counter for another write"))?;
         }
         if let Some(read) = read.iter().find(|read| *read >= dot) {
             let story = format!(
                 "write {op} of {key} gets dot {dot}; expected a dot later than {read}, which its coordinator had read"
             );
-            let (violation, created) =
-                (InvariantViolation::new(HAPPENS_BEFORE, story), self.fates.creation(*key, *read));
+            let (violation, created) = (
+                InvariantViolation::new(HAPPENS_BEFORE, story).subject(Subject::Key(key.to_string())),
+                self.fates.creation(*key, *read),
+            );
             self.selection.report(violation.against_any(created, "created the version that was read"))?;
         }
         Ok(())
@@ -306,6 +309,7 @@ impl Contract {
                 self.fates.collectors(key)
             );
             let violation = InvariantViolation::new(DELETED, story)
+                .subject(Subject::Key(key.to_string()))
                 .against_any(tombstone.and_then(|dot| self.fates.creation(key, dot)), "created the tombstone")
                 .against_any(self.fates.last_collection(key), "garbage-collected the tombstone");
             self.selection.report(self.fates.about(violation, key, [back.dot].into_iter().chain(tombstone)))?;
@@ -326,7 +330,7 @@ impl Contract {
                 let story =
                     format!("{id} has siblings {} of {key}; expected at most one sibling per actor", dots.join(" "));
                 let created = self.fates.creation(key, sibling.dot.min(dot));
-                let violation = InvariantViolation::new(ONE_SIBLING, story);
+                let violation = InvariantViolation::new(ONE_SIBLING, story).subject(Subject::Key(key.to_string()));
                 self.selection.report(violation.against_any(created, "created the older sibling"))?;
                 let others = object.versions()[index..].iter().filter(|version| version.dot.actor.node != id);
                 others.for_each(|version| self.heard_of(key, version.dot));

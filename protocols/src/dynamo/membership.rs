@@ -64,6 +64,12 @@ impl Preferences {
         Rc::clone(list)
     }
 
+    /// Returns the position and the owners of a key, without caching them.
+    pub(super) fn locate(&self, key: Key) -> (u64, Vec<NodeId>) {
+        let point = Point::of(key.index() as u64);
+        (point.place(), self.placement.place(&[point], self.replicas).concat())
+    }
+
     /// Returns the nodes that own a key, the most preferred first.
     pub(super) fn owners(&mut self, key: Key) -> Vec<NodeId> {
         self.list(key).iter().take(self.replicas).copied().collect()

@@ -72,6 +72,7 @@ use shaketable_sim::node::{
 };
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
+use shaketable_sim::view::View;
 
 pub mod bugs;
 pub(crate) mod catalogue;
@@ -100,6 +101,7 @@ pub mod types;
 mod under_way;
 #[doc(hidden)]
 pub mod versions;
+mod view;
 
 pub use catalogue::DYNAMO;
 use collection::Collection;
@@ -306,6 +308,10 @@ impl<S: Spec> Node for Dynamo<S> {
     fn details(&self) -> Vec<(&'static str, String)> {
         let hints = self.replica.as_ref().map_or(0, |replica| replica.hints().count());
         vec![("tasks", self.tasks.len().to_string()), ("hints", hints.to_string())]
+    }
+
+    fn show(&self, view: &mut View<'_>) {
+        self.show_keys(view);
     }
 }
 

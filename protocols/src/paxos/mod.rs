@@ -75,6 +75,7 @@ use shaketable_sim::node::{
 };
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::view::View;
 
 mod acceptor;
 pub mod bugs;
@@ -104,6 +105,7 @@ mod snapshot;
 mod swarm;
 mod transfer;
 pub mod types;
+mod view;
 
 pub use catalogue::PAXOS;
 pub use config::Config;
@@ -165,6 +167,7 @@ impl<S: Spec> Node for Paxos<S> {
     type Record = RecordOf<S>;
     type Service = S;
     type Invariants = invariants::Safety;
+    const EPOCH_NAME: &'static str = "ballot";
     const MILESTONES: &'static [Milestone] = milestones::ALL;
 
     fn boot(config: &Config, disk: Recovered<RecordOf<S>>, ctx: &mut Ctx<'_, Self>) -> Self {
@@ -318,6 +321,10 @@ impl<S: Spec> Node for Paxos<S> {
             details.push(("servers", window.join(" → ")));
         }
         details
+    }
+
+    fn show(&self, view: &mut View<'_>) {
+        self.show_slots(view);
     }
 }
 

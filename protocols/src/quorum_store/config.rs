@@ -165,6 +165,15 @@ impl Layout {
             Kind::Jump => Rc::new(Jump::new(&members)),
         }
     }
+
+    /// Returns the position and the owner of each virtual node, if the placement is a ring.
+    pub(crate) fn tokens(&self, members: &[NodeId]) -> Vec<(u64, NodeId)> {
+        let members = Vec::from_iter(members.iter().copied().map(Member::alone));
+        match self.placement {
+            Kind::Ring => Ring::new(&members, self.virtual_nodes).tokens().collect(),
+            Kind::Rendezvous | Kind::Jump => Vec::new(),
+        }
+    }
 }
 
 impl Config {

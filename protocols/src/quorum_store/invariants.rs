@@ -16,6 +16,7 @@ use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
+use shaketable_sim::view::Subject;
 
 use super::Store;
 use super::key_map::KeyMap;
@@ -206,7 +207,7 @@ impl Register {
                     format!(
                         "stale replica: {id} has {has} for {key}; expected at least {tag}, which has had time to replicate"
                     ),
-                ))
+                ).subject(Subject::Key(key.to_string())))
             }
             _ => Ok(()),
         }
@@ -236,7 +237,11 @@ impl Register {
         } else {
             return Ok(());
         };
-        self.selection.report(InvariantViolation::new(PLACEMENT, story).against_any(first, "first placed the key"))
+        self.selection.report(
+            InvariantViolation::new(PLACEMENT, story)
+                .subject(Subject::Key(key.to_string()))
+                .against_any(first, "first placed the key"),
+        )
     }
 
     /// Checks that the tag under which a node has accepted a write belongs to no other write.
@@ -247,7 +252,8 @@ impl Register {
             return Ok(());
         }
         let story = format!("{id} stores write {op} of {key} under tag {tag}, which already belongs to write {first}");
-        let violation = InvariantViolation::new(UNIQUE_TAGS, story).about(op).about(first);
+        let violation =
+            InvariantViolation::new(UNIQUE_TAGS, story).subject(Subject::Key(key.to_string())).about(op).about(first);
         self.selection.report(violation.against(by, "stored the other write under the same tag"))
     }
 
@@ -263,7 +269,10 @@ impl Register {
             "{id} committed write {op} of {key} under tag {tag}; expected tag {first}, under which it had already committed"
         );
         self.selection.report(
-            InvariantViolation::new(ONE_TAG, story).about(op).against(by, "committed the write under the first tag"),
+            InvariantViolation::new(ONE_TAG, story)
+                .subject(Subject::Key(key.to_string()))
+                .about(op)
+                .against(by, "committed the write under the first tag"),
         )?;
         self.retagged.push((op, tag));
         Ok(())

@@ -82,6 +82,7 @@ pub mod replica;
 pub mod rules;
 mod swarm;
 pub mod types;
+mod view;
 
 pub use catalogue::RING;
 pub use config::Config;
@@ -156,6 +157,10 @@ impl<S: Spec> Node for Store<S> {
 
     fn details(&self) -> Vec<(&'static str, String)> {
         vec![("tasks", self.tasks.len().to_string())]
+    }
+
+    fn show(&self, view: &mut shaketable_sim::view::View<'_>) {
+        self.show_keys(view);
     }
 }
 

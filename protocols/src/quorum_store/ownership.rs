@@ -77,8 +77,12 @@ impl Ownership {
         Rc::clone(self.replicas.borrow_mut().get_or_insert_with(key, || self.place(key)))
     }
 
+    pub(super) fn point(&self, key: Key) -> Point {
+        Point::of(self.seed << 32 | key.index() as u64)
+    }
+
     fn place(&self, key: Key) -> Rc<[NodeId]> {
-        let point = Point::of(self.seed << 32 | key.index() as u64);
+        let point = self.point(key);
         let place =
             || self.placements.iter().flat_map(|placement| placement.place(&[point], self.count)).flatten().collect();
         let Some(segment) = self.placements[0].segment(point).filter(|_| !self.is_changing()) else { return place() };

@@ -21,6 +21,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Span;
+use shaketable_sim::view::Subject;
 
 use super::configuration::Configuration;
 use super::log::Log;
@@ -262,8 +263,11 @@ impl RaftInvariants {
             "the snapshot of {id} up to index {last} differs from the snapshot that {} took of the same entries",
             by.node
         );
-        self.selection
-            .report(InvariantViolation::new(STATE_MACHINE_SAFETY, story).against(by, "held the other snapshot"))
+        self.selection.report(
+            InvariantViolation::new(STATE_MACHINE_SAFETY, story)
+                .subject(Subject::Index(last.get()))
+                .against(by, "held the other snapshot"),
+        )
     }
 
     fn look<O: Clone + Hash>(&mut self, id: NodeId, view: &View<'_, O>) -> Result<(), Box<InvariantViolation>> {
@@ -284,7 +288,8 @@ impl RaftInvariants {
         }
         if view.leads && led && deleted {
             let story = format!("{id}, leader of term {}, deleted entries from its own log", view.term);
-            let violation = InvariantViolation::new(LEADER_APPEND_ONLY, story);
+            let violation = InvariantViolation::new(LEADER_APPEND_ONLY, story)
+                .subject(Subject::Index(view.log.truncations().1.get() + 1));
             self.selection
                 .report(violation.against_any(self.leaders.get(&view.term).copied(), "was elected leader"))?;
         }
@@ -311,7 +316,11 @@ impl RaftInvariants {
         self.explain_by_loss(id, None, Some(first.node));
         let story =
             format!("two leaders: {id} is leader of term {term}, but {} was already elected in that term", first.node);
-        self.report(InvariantViolation::new(ELECTION_SAFETY, story).against(first, "was elected leader"))
+        self.report(
+            InvariantViolation::new(ELECTION_SAFETY, story)
+                .subject(Subject::Votes(term.get()))
+                .against(first, "was elected leader"),
+        )
     }
 
     /// Reports a violation that may have an excuse. If its property is disabled, the excuse is

@@ -75,6 +75,7 @@ use shaketable_sim::node::{
 use shaketable_sim::sessions::Service;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::view::View;
 
 pub mod bugs;
 pub(crate) mod catalogue;
@@ -105,6 +106,7 @@ mod snapshot;
 mod swarm;
 mod transfer;
 pub mod types;
+mod view;
 
 pub use catalogue::RAFT;
 pub use config::Config;
@@ -185,6 +187,7 @@ impl<S: Spec> Node for Raft<S> {
     type Record = RecordOf<S>;
     type Service = S;
     type Invariants = invariants::RaftInvariants;
+    const EPOCH_NAME: &'static str = "term";
     const MILESTONES: &'static [Milestone] = milestones::ALL;
 
     fn boot(config: &Config, disk: Recovered<RecordOf<S>>, ctx: &mut Ctx<'_, Self>) -> Self {
@@ -360,12 +363,11 @@ impl<S: Spec> Node for Raft<S> {
     }
 
     fn details(&self) -> Vec<(&'static str, String)> {
-        let vote = self.vote.map_or("none".to_owned(), |node| node.to_string());
-        let mut details = vec![("vote", vote), ("last", self.log.last().to_string())];
-        if self.config.change.is_some() {
-            details.push(("members", self.configuration().to_string()));
-        }
-        details
+        self.describe()
+    }
+
+    fn show(&self, view: &mut View<'_>) {
+        self.show_log(view);
     }
 }
 

@@ -64,6 +64,7 @@ use std::collections::BTreeMap;
 use shaketable_sim::id::{Key, NodeId, RequestId};
 use shaketable_sim::node::{Command, Ctx, Milestone, Node, Observation, Op, Recovered, Role};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::view::View;
 
 #[doc(hidden)]
 pub mod acceptor;
@@ -81,6 +82,7 @@ pub mod small;
 mod stable;
 mod swarm;
 pub mod types;
+mod view;
 
 use crate::shared::commands::UNSUPPORTED;
 use crate::shared::compaction;
@@ -166,6 +168,7 @@ impl<S: Spec> Node for Synod<S> {
     type Service = S;
     type Invariants = invariants::Safety;
 
+    const EPOCH_NAME: &'static str = "ballot";
     const MILESTONES: &'static [Milestone] = milestones::ALL;
 
     fn boot(config: &Config, disk: Recovered<Record<S::Op>>, ctx: &mut Ctx<'_, Self>) -> Self {
@@ -269,6 +272,10 @@ impl<S: Spec> Node for Synod<S> {
         let promised = decree.and_then(|decree| decree.acceptor.promised());
         let promised = promised.map_or_else(|| "nothing".to_owned(), |ballot| ballot.to_string());
         vec![("decree", key.to_string()), ("promised", promised)]
+    }
+
+    fn show(&self, view: &mut View<'_>) {
+        self.show_decrees(view);
     }
 }
 

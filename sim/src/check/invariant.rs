@@ -8,6 +8,7 @@ use crate::history::History;
 use crate::id::{NodeId, OpId};
 use crate::node::Node;
 use crate::time::Instant;
+use crate::view::Subject;
 
 /// A property that a protocol promises, under its paper's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,6 +112,14 @@ impl InvariantViolation {
         what: &'static str,
     ) -> Box<InvariantViolation> {
         events.into_iter().fold(self, |violation, event| violation.against(event, what))
+    }
+
+    /// Names the disputed data, whose history then explains the violation. It becomes the last line
+    /// of the story.
+    #[must_use]
+    pub fn subject(mut self: Box<InvariantViolation>, subject: Subject) -> Box<InvariantViolation> {
+        self.story = format!("{}\n{}", self.story, subject.line());
+        self
     }
 
     /// Sets when the violation happened.

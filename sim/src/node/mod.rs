@@ -24,18 +24,21 @@ use serde::Serialize;
 use crate::id::{NodeId, RequestId};
 use crate::spec::{Data, Spec};
 use crate::time::{Instant, Ppm, Span};
+use crate::view::View;
 
 mod ctx;
 mod disk;
 mod encoded;
 pub mod journal;
 mod members;
+mod message;
 mod observation;
 
 pub use ctx::{Ctx, Effect, EffectOf};
 pub use disk::{DiskError, Recovered, Stored};
 pub use encoded::Encoded;
 pub use members::{Cluster, VoterSet};
+pub use message::{Message, NoMessage};
 pub use observation::{Observation, Role};
 
 /// A protocol, as seen by the simulator: one server of it.
@@ -118,6 +121,9 @@ pub trait Node: Sized + Clone + 'static {
     /// A lost message is sent again, and those behind it wait. A fault that holds messages of one
     /// kind lets others overtake them all the same.
     const CONNECTED: bool = false;
+
+    /// The protocol's word for an [epoch](Observation::epoch) in reports, such as `term`.
+    const EPOCH_NAME: &'static str = "epoch";
 
     /// Starts a node: for the first time, or after a crash, with what its disk has kept.
     fn boot(config: &Self::Config, disk: Recovered<Self::Record>, ctx: &mut Ctx<'_, Self>) -> Self;
@@ -359,37 +365,11 @@ pub trait Node: Sized + Clone + 'static {
     fn details(&self) -> Vec<(&'static str, String)> {
         Vec::new()
     }
-}
 
-/// A message between nodes.
-pub trait Message: Data {
-    /// Returns the name of this kind of message: `AppendEntries`.
-    fn kind(&self) -> &'static str;
-
-    /// Returns the term, ballot number or version that the message belongs to; 0, the default, if
-    /// it belongs to none.
-    ///
-    /// A message is identified by its sender, receiver, kind, epoch and sequence number among
-    /// those. This decides its randomness, and lets a recorded run find it again when the protocol
-    /// has changed a little.
-    fn epoch(&self) -> u64 {
-        0
-    }
-
-    /// Returns whether it is sent again and again though nothing happens, like a heartbeat. Viewers
-    /// hide these messages at first; nothing else depends on it.
-    fn is_routine(&self) -> bool {
-        false
-    }
-}
-
-/// The message type of protocols without messages.
-#[derive(Clone, Debug, Hash, Serialize)]
-pub enum NoMessage {}
-
-impl Message for NoMessage {
-    fn kind(&self) -> &'static str {
-        match *self {}
+    /// Shows the node's logs, keys and ring, from which failures draw their figures. It is called
+    /// only in traced runs, after each event. See [`view`](crate::view).
+    fn show(&self, view: &mut View<'_>) {
+        let _ = view;
     }
 }
 

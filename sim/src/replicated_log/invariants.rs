@@ -9,6 +9,7 @@ use super::{Consensus, ReplicatedLog};
 use crate::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use crate::id::NodeId;
 use crate::tasks::Tasks;
+use crate::view::Subject;
 
 #[cfg(test)]
 mod tests;
@@ -148,7 +149,7 @@ impl LogInvariants {
 
     fn violation(&mut self, property: &'static str, index: u64, story: String) -> Box<InvariantViolation> {
         self.wrong = index;
-        InvariantViolation::new(property, story)
+        InvariantViolation::new(property, story).subject(Subject::Index(index))
     }
 
     /// Returns whether two entries at one index are replicas of each other.

@@ -57,6 +57,7 @@ use crate::node::{Milestone, Observation, Recovered};
 use crate::spec::Spec;
 use crate::tasks::{AsyncNode, Io, Mailbox, Request};
 use crate::time::Span;
+use crate::view::View;
 
 pub use crate::sessions::{Applied, Known, Service};
 pub use invariants::{AGREEMENT, LogInvariants, NO_RETREAT, QUORUM};
@@ -189,6 +190,7 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
     type Invariants = LogInvariants;
 
     const CONNECTED: bool = C::CONNECTED;
+    const EPOCH_NAME: &'static str = if C::LOG_MATCHING { "term" } else { "epoch" };
     const MILESTONES: &'static [Milestone] = C::MILESTONES;
 
     async fn run(config: C::Config, disk: Recovered<Record>, io: Io<Self>) {
@@ -241,5 +243,9 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
 
     fn observe(progress: &Progress) -> Observation {
         progress.observation
+    }
+
+    fn show(progress: &Progress, view: &mut View<'_>) {
+        progress.show(C::LOG_MATCHING, view);
     }
 }

@@ -1,6 +1,10 @@
 //! What a node reports to the invariants.
 
 use crate::node::Observation;
+use crate::view::{Cell, View};
+
+/// The name of the log in figures.
+const LOG: &str = "index";
 
 /// What a node shows: its observation, and what has happened to its log since it started.
 #[derive(Clone, Debug, Default)]
@@ -15,6 +19,28 @@ impl Progress {
     /// node started, if any.
     pub fn commit(&self) -> Option<u64> {
         self.commit
+    }
+
+    /// Shows the log. The bytes of a command are opaque, so its digest stands for it.
+    pub(super) fn show(&self, has_log_matching: bool, view: &mut View<'_>) {
+        let events = view.unseen(&self.events);
+        let (mut first, mut last) = view.indexes(LOG).into_inner();
+        for event in events {
+            match *event {
+                LogEvent::Started { first: begin, last: end } => (first, last) = (begin, end),
+                LogEvent::Written(index, _) => last = index,
+                LogEvent::Removed(index) => last = index.saturating_sub(1),
+                LogEvent::Restored(index) if index > last => (first, last) = (index + 1, index),
+                _ => {}
+            }
+        }
+        view.set_bounds(LOG, &(first..=last), self.observation.commit.max(self.observation.applied));
+        for event in events {
+            if let LogEvent::Written(index, Entry { term, command }) = *event {
+                let cell = Cell::new(term, format_args!("command {:04x}", command as u16));
+                view.entry(LOG, index, Some(if has_log_matching { cell } else { cell.version(term) }));
+            }
+        }
     }
 }
 

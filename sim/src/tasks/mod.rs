@@ -68,6 +68,7 @@ use crate::node::{
 };
 use crate::spec::{Data, Spec};
 use crate::time::{Instant, Ppm, Span};
+use crate::view::View;
 
 use executor::Executor;
 pub(crate) use io::Mailbox;
@@ -93,6 +94,9 @@ pub trait AsyncNode: Sized + 'static {
 
     /// Whether nodes talk over connections: see [`Node::CONNECTED`] and [`Io::connection`].
     const CONNECTED: bool = false;
+
+    /// The protocol's word for an epoch. See [`Node::EPOCH_NAME`].
+    const EPOCH_NAME: &'static str = "epoch";
 
     /// The steps that [`Io::reached`] counts. See [`Node::MILESTONES`].
     const MILESTONES: &'static [Milestone] = &[];
@@ -197,6 +201,11 @@ pub trait AsyncNode: Sized + 'static {
         let _ = state;
         Vec::new()
     }
+
+    /// Shows the node's logs, keys and ring. See [`Node::show`].
+    fn show(state: &Self::State, view: &mut View<'_>) {
+        let _ = (state, view);
+    }
 }
 
 /// A node that runs the tasks of an [`AsyncNode`].
@@ -242,6 +251,7 @@ impl<A: AsyncNode> Node for Tasks<A> {
 
     const COPYABLE: bool = false;
     const CONNECTED: bool = A::CONNECTED;
+    const EPOCH_NAME: &'static str = A::EPOCH_NAME;
     const MILESTONES: &'static [Milestone] = A::MILESTONES;
 
     fn boot(config: &A::Config, disk: Recovered<A::Record>, ctx: &mut Ctx<'_, Self>) -> Self {
@@ -350,5 +360,9 @@ impl<A: AsyncNode> Node for Tasks<A> {
 
     fn details(&self) -> Vec<(&'static str, String)> {
         A::details(&self.state())
+    }
+
+    fn show(&self, view: &mut View<'_>) {
+        A::show(&self.state(), view);
     }
 }

@@ -64,6 +64,7 @@ pub(super) struct Traits {
     pub(super) converges: bool,
     pub(super) syncs_at_boot: bool,
     pub(super) connected_clients: bool,
+    pub(super) epoch_name: &'static str,
     pub(super) milestones: &'static [Milestone],
     pub(super) clock_bound: Option<Ppm>,
     pub(super) lease_reads: Option<LeaseReads>,

@@ -109,7 +109,7 @@ impl Core<'_> {
             self.injector.acted(trouble.fault);
             let waiting = machine.disk.fail_sync(&mut trouble.rng);
             self.nodes_mut().drop_effects(node, waiting);
-            self.record("sync failed", |line| line.text("node", node));
+            self.trace_sync("sync failed", node, waiting);
             return self.stopped(node, Stop::Disk(DiskError::SyncFailed));
         }
         self.coverage.syncs += 1;
@@ -121,7 +121,9 @@ impl Core<'_> {
                 machine.disk.ignore_sync()
             }
         };
-        self.record("synced", |line| line.text("node", node));
+        if self.recorder.is_some() {
+            self.trace_sync("synced", node, waiting);
+        }
         self.apply_effects(node, |nodes, core| nodes.release_effects(core, node, waiting));
     }
 

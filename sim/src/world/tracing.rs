@@ -8,9 +8,9 @@ use serde_json::Value;
 use super::Core;
 use super::nodes::MessageRef;
 use crate::id::NodeId;
-use crate::node::Milestone;
+use crate::node::{Milestone, Node};
 use crate::time::{Instant, Span};
-use crate::trace::Line;
+use crate::trace::{Line, NodeState};
 
 /// An effect whose description needs values of the protocol.
 pub(super) enum TracedEffect<'a> {
@@ -36,6 +36,28 @@ impl Core<'_> {
     fn write_line(&mut self, kind: &'static str, fill: impl FnOnce(&mut Line) -> &mut Line) {
         if let Some(recorder) = &mut self.recorder {
             fill(recorder.line(kind));
+        }
+    }
+
+    /// Adds the state and the data of a node after a handler.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn trace_state<N: Node>(&mut self, node: NodeId, changed: bool, state: &N) {
+        let Some(recorder) = &mut self.recorder else { return };
+        let (now, details, disk) = (state.observe(), state.details(), self.machines[node.index()].disk.position());
+        let state = NodeState { now, details, epoch_name: N::EPOCH_NAME, show: &|view| state.show(view) };
+        recorder.observed(node, changed, disk, state);
+        self.applying = None;
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(super) fn trace_sync(&mut self, kind: &'static str, node: NodeId, effects: usize) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.line(kind).text("node", node);
+            // After a failed sync, the position includes writes that are lost.
+            let disk = Some(self.machines[node.index()].disk.position()).filter(|_| kind == "synced");
+            recorder.synced(node, disk, effects);
         }
     }
 

@@ -3,6 +3,7 @@
 
 use shaketable_sim::check::invariant::InvariantViolation;
 use shaketable_sim::id::NodeId;
+use shaketable_sim::view::Subject;
 
 use super::super::types::{Ballot, Slot};
 use super::{AGREEMENT, ONE_VALUE_PER_BALLOT, Proposed, Safety, View};
@@ -31,8 +32,11 @@ impl Safety {
         }
         let again = if before.node == id { " before it restarted" } else { "" };
         let story = format!("{id} prepares ballot {ballot}, which {} had already prepared{again}", before.node);
-        self.selection
-            .report(InvariantViolation::new(ONE_VALUE_PER_BALLOT, story).against(before, "prepared the same ballot"))
+        self.selection.report(
+            InvariantViolation::new(ONE_VALUE_PER_BALLOT, story)
+                .subject(Subject::Promises(ballot.round.get()))
+                .against(before, "prepared the same ballot"),
+        )
     }
 
     /// Checks the values that are proposed in a slot: once one is chosen, every proposal with a
@@ -52,7 +56,7 @@ impl Safety {
                     "in slot {slot}, a quorum accepted a value in ballot {}, but ballot {} proposes a different value",
                     chosen.ballot, other.ballot
                 );
-                let breach = InvariantViolation::new(AGREEMENT, story);
+                let breach = InvariantViolation::new(AGREEMENT, story).subject(Subject::Slot(slot.get()));
                 self.selection.report(
                     breach
                         .against(chosen.by, "proposed or accepted the chosen value")
@@ -78,9 +82,9 @@ impl Safety {
                      acceptors; expected {enough}, because a different value may already be chosen"
                 );
                 let prepared = self.prepared.get(&ballot).copied();
-                return Err(
-                    InvariantViolation::new(AGREEMENT, story).against_any(prepared, "started phase 1 of the ballot")
-                );
+                return Err(InvariantViolation::new(AGREEMENT, story)
+                    .subject(Subject::Slot(slot.get()))
+                    .against_any(prepared, "started phase 1 of the ballot"));
             }
             let proposals = &self.slots[slot.get() as usize - 1].proposals;
             if proposals.len() < 2 {
@@ -100,6 +104,7 @@ impl Safety {
                     highest.ballot
                 );
                 return Err(InvariantViolation::new(AGREEMENT, story)
+                    .subject(Subject::Slot(slot.get()))
                     .against(highest.by, "proposed or accepted the expected value"));
             }
         }

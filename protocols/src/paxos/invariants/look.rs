@@ -5,6 +5,7 @@ use std::hash::Hash;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
+use shaketable_sim::view::Subject;
 
 use super::super::ledger::Change;
 use super::super::types::{Ballot, Slot, Value, Vote};
@@ -38,6 +39,7 @@ impl Safety {
             let story = format!("{id} applied slot {applied} without knowing the decision of slot {}", commit.next());
             let skipped = self.proposal(commit.next(), |_| true);
             return Err(InvariantViolation::new(IN_ORDER, story)
+                .subject(Subject::Slot(commit.next().get()))
                 .against_any(skipped, "proposed or accepted a value in the skipped slot"));
         }
         Ok(())
@@ -57,7 +59,8 @@ impl Safety {
                 let story = format!(
                     "{id} proposes in slot {slot}, but knows decisions only up to slot {commit}, which do not determine that slot's configuration"
                 );
-                self.selection.report(InvariantViolation::new(SERVERS_OF_SLOTS, story))?;
+                self.selection
+                    .report(InvariantViolation::new(SERVERS_OF_SLOTS, story).subject(Subject::Slot(slot.get())))?;
             }
             let now = self.seen(id);
             let instance = self.instance(slot);
@@ -68,6 +71,7 @@ impl Safety {
                         leads.ballot
                     );
                     let violation = InvariantViolation::new(ONE_VALUE_PER_BALLOT, story)
+                        .subject(Subject::Slot(slot.get()))
                         .against(known.by, "proposed or accepted the other value");
                     self.selection.report(violation)?;
                     self.add_irregular(slot, leads.ballot, value, reconfiguration(&proposal.value), now);
@@ -111,7 +115,8 @@ impl Safety {
                 let story = format!(
                     "{id} accepted ballot {ballot} in slot {slot}; expected at least ballot {promised}, which it had promised"
                 );
-                let violation = InvariantViolation::new(ACCEPTED_BELOW_PROMISE, story);
+                let violation =
+                    InvariantViolation::new(ACCEPTED_BELOW_PROMISE, story).subject(Subject::Slot(slot.get()));
                 self.selection.report(self.nodes[id.index()].having_promised(promised, violation))?;
             }
             self.count_vote(id, slot, vote)?;
@@ -151,7 +156,7 @@ impl Safety {
                     let story =
                         format!("{id} accepted a value in slot {slot} that was never proposed with ballot {ballot}");
                     let other = self.proposal(slot, |known| known.ballot == ballot);
-                    let violation = InvariantViolation::new(VALIDITY, story);
+                    let violation = InvariantViolation::new(VALIDITY, story).subject(Subject::Slot(slot.get()));
                     self.selection
                         .report(violation.against_any(other, "proposed a different value with that ballot"))?;
                 }
@@ -197,7 +202,11 @@ impl Safety {
             decided.ballot,
             servers.quorums().phase2()
         );
-        self.selection.report(InvariantViolation::new(STABILITY, story).against(decided.by, "learned the decision"))
+        self.selection.report(
+            InvariantViolation::new(STABILITY, story)
+                .subject(Subject::Slot(slot.get()))
+                .against(decided.by, "learned the decision"),
+        )
     }
 
     /// Checks an acceptor's own promise, and the promises that it has counted as a proposer.
@@ -207,14 +216,20 @@ impl Safety {
         if !seen.booting && view.promised < seen.promised {
             let story =
                 format!("the promise of {id} decreased from ballot {} to ballot {}", seen.promised, view.promised);
-            self.selection.report(seen.having_promised(seen.promised, InvariantViolation::new(PROMISE_KEPT, story)))?;
+            self.selection.report(seen.having_promised(
+                seen.promised,
+                InvariantViolation::new(PROMISE_KEPT, story).subject(Subject::Promises(seen.promised.round.get())),
+            ))?;
         }
         if view.promised < seen.owed {
             let story = format!(
                 "{id} restarted with a promise for ballot {}; expected at least ballot {}, which a proposer has counted",
                 view.promised, seen.owed
             );
-            let breach = seen.having_promised(seen.owed, InvariantViolation::new(PROMISE_KEPT, story));
+            let breach = seen.having_promised(
+                seen.owed,
+                InvariantViolation::new(PROMISE_KEPT, story).subject(Subject::Promises(seen.owed.round.get())),
+            );
             self.selection.report(match seen.owed_to {
                 Some(counted) => breach.against(counted, "counted the promise"),
                 None => breach,
@@ -236,8 +251,10 @@ impl Safety {
                     "{id} counts a promise from {acceptor} for ballot {ballot}, but {acceptor} has promised only ballot {}",
                     other.promised
                 );
-                self.selection
-                    .report(other.having_promised(other.promised, InvariantViolation::new(PROMISE_KEPT, story)))?;
+                self.selection.report(other.having_promised(
+                    other.promised,
+                    InvariantViolation::new(PROMISE_KEPT, story).subject(Subject::Promises(ballot.round.get())),
+                ))?;
             }
             if other.owed < ballot {
                 (other.owed, other.owed_to) = (ballot, Some(now));
@@ -274,8 +291,11 @@ impl Safety {
                     "{id} learns a value in slot {slot} that differs from the value that {} learned, which was chosen in ballot {ballot}",
                     by.node
                 );
-                self.selection
-                    .report(InvariantViolation::new(AGREEMENT, story).against(by, "learned the other value"))?;
+                self.selection.report(
+                    InvariantViolation::new(AGREEMENT, story)
+                        .subject(Subject::Slot(slot.get()))
+                        .against(by, "learned the other value"),
+                )?;
                 let Some(servers) = self.electors().of(slot) else { return Ok(()) };
                 let is_chosen = |known: &Proposed| {
                     known.value == value && servers.count_in(&known.voters) >= servers.quorums().phase2()
@@ -296,7 +316,7 @@ impl Safety {
             "{id} learns a value in slot {slot} that no quorum of the slot's acceptors accepted in a single ballot"
         );
         let proposed = self.proposal(slot, |known| known.value == value);
-        let violation = InvariantViolation::new(CHOSEN_BY_QUORUM, story);
+        let violation = InvariantViolation::new(CHOSEN_BY_QUORUM, story).subject(Subject::Slot(slot.get()));
         self.selection.report(violation.against_any(proposed, "proposed or accepted the value"))?;
         let by = self.seen(id);
         let instance = self.instance(slot);
@@ -326,8 +346,10 @@ impl Safety {
                 let story = format!(
                     "{id} compacted slot {slot}, but no quorum of the slot's acceptors accepted a value in a single ballot"
                 );
-                let (violation, proposed) =
-                    (InvariantViolation::new(CHOSEN_BY_QUORUM, story), self.proposal(slot, |_| true));
+                let (violation, proposed) = (
+                    InvariantViolation::new(CHOSEN_BY_QUORUM, story).subject(Subject::Slot(slot.get())),
+                    self.proposal(slot, |_| true),
+                );
                 self.selection.report(violation.against_any(proposed, "proposed or accepted a value in the slot"))?;
             }
         }
@@ -337,9 +359,11 @@ impl Safety {
                 "the snapshot of {id} up to slot {last} differs from the snapshot that {} took of the same decisions",
                 by.node
             );
-            return self
-                .selection
-                .report(InvariantViolation::new(SAME_STATE, story).against(by, "held the other snapshot"));
+            return self.selection.report(
+                InvariantViolation::new(SAME_STATE, story)
+                    .subject(Subject::Slot(last.get()))
+                    .against(by, "held the other snapshot"),
+            );
         }
         Ok(())
     }

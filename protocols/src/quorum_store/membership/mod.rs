@@ -180,6 +180,10 @@ impl Node for RingNode {
         }
         details
     }
+
+    fn show(&self, view: &mut shaketable_sim::view::View<'_>) {
+        self.store.show(view);
+    }
 }
 
 impl RingNode {

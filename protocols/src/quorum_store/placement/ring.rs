@@ -41,6 +41,11 @@ impl Ring {
         after.iter().chain(before).map(|&(_, place)| place)
     }
 
+    /// Returns the position and the owner of each virtual node, in order.
+    pub(crate) fn tokens(&self) -> impl Iterator<Item = (u64, NodeId)> {
+        self.tokens.iter().map(|&(token, place)| (token, self.members[place].node))
+    }
+
     /// Returns the members.
     pub(super) fn members(&self) -> &[Member] {
         &self.members

@@ -3,6 +3,7 @@
 
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
 use shaketable_sim::id::NodeId;
+use shaketable_sim::view::Subject;
 
 use super::{Committed, KNEW, LEADER_COMPLETENESS, RaftInvariants, STATE_MACHINE_SAFETY, View};
 use crate::raft::configuration::Configuration;
@@ -41,7 +42,9 @@ impl RaftInvariants {
         let commit = entry.index.get() as usize;
         let takes = || format!("{id}, leader of term {term}, commits entry {entry}");
         let violation = |story| {
-            InvariantViolation::new(LEADER_COMPLETENESS, story).against_any(self.appended(entry), "appended the entry")
+            InvariantViolation::new(LEADER_COMPLETENESS, story)
+                .subject(Subject::Index(entry.index.get()))
+                .against_any(self.appended(entry), "appended the entry")
         };
         if entry.term != term {
             let story = format!(
@@ -101,7 +104,9 @@ impl RaftInvariants {
             place + 1,
             committed.term
         );
-        Err(InvariantViolation::new(LEADER_COMPLETENESS, story).against(earlier.0, earlier.1))
+        Err(InvariantViolation::new(LEADER_COMPLETENESS, story)
+            .subject(Subject::Index(place as u64 + 1))
+            .against(earlier.0, earlier.1))
     }
 
     /// Checks the entries that a server has learned to be committed since the last look at it.
@@ -123,8 +128,11 @@ impl RaftInvariants {
                         "{id} applies an entry at index {index} (or earlier) that differs from the entry committed there in term {}",
                         committed.term
                     );
-                    return self
-                        .report(InvariantViolation::new(STATE_MACHINE_SAFETY, story).against(committed.by, KNEW));
+                    return self.report(
+                        InvariantViolation::new(STATE_MACHINE_SAFETY, story)
+                            .subject(Subject::Index(index as u64))
+                            .against(committed.by, KNEW),
+                    );
                 }
                 None => {
                     self.committed.push(Committed { chain, term, by: self.seen(id) });

@@ -7,6 +7,7 @@
 
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
 use shaketable_sim::id::NodeId;
+use shaketable_sim::view::Subject;
 
 use super::{KNEW, LEADER_COMPLETENESS, RaftInvariants};
 use crate::raft::progress::Progress;
@@ -71,7 +72,8 @@ impl RaftInvariants {
             let variants =
                 self.entries.get(held).into_iter().flat_map(|known| std::iter::once(&known.first).chain(&known.others));
             let missing = variants.filter(|known| leader.chain.get(held) == Some(&known.chain)).map(|known| known.by);
-            let violation = InvariantViolation::new(LEADER_COMPLETENESS, story);
+            let violation =
+                InvariantViolation::new(LEADER_COMPLETENESS, story).subject(Subject::Index(held as u64 + 1));
             return self.selection.report(violation.against_any(missing, "appended the first missing entry"));
         }
         // A server in a later term may have replaced the last entries since it acknowledged them.
@@ -103,7 +105,7 @@ impl RaftInvariants {
             "the log of {id} ends at index {kept}; expected at least index {count}: a leader has counted \
              those entries as replicated there, and a later leader may lack them"
         );
-        let breach = InvariantViolation::new(LEADER_COMPLETENESS, story);
+        let breach = InvariantViolation::new(LEADER_COMPLETENESS, story).subject(Subject::Index(kept as u64 + 1));
         self.selection.report(match by {
             Some(by) => breach.against(by, "counted those entries as replicated"),
             None => breach,
@@ -133,7 +135,9 @@ impl RaftInvariants {
             "{id} rejoins after losing its disk, but is missing committed entry {committed}, which counts as \
              replicated there"
         );
-        Err(InvariantViolation::new(LEADER_COMPLETENESS, story).against(self.committed[last].by, KNEW))
+        Err(InvariantViolation::new(LEADER_COMPLETENESS, story)
+            .subject(Subject::Index(committed as u64))
+            .against(self.committed[last].by, KNEW))
     }
 
     /// Returns whether a disk was lost whose server does not take part again yet.

@@ -5,6 +5,7 @@ use std::hash::Hash;
 use shaketable_sim::check::invariant::{InvariantViolation, Selection};
 use shaketable_sim::digest::Digest;
 use shaketable_sim::id::NodeId;
+use shaketable_sim::view::Subject;
 
 use super::{LOG_MATCHING, RaftInvariants, STATE_MACHINE_SAFETY, Seen, Variant, Variants, View, members};
 use crate::raft::types::{EntryId, LogIndex, Payload, Term};
@@ -143,6 +144,7 @@ impl RaftInvariants {
         let story = format!("{id} has a snapshot up to entry {last}, but no log ever contained that entry");
         let by = self.committed.get(place).map(|committed| committed.by);
         Err(InvariantViolation::new(STATE_MACHINE_SAFETY, story)
+            .subject(Subject::Index(last.index.get()))
             .against_any(by, "committed a different entry at that index"))
     }
 }
@@ -166,7 +168,9 @@ fn add_variant(
     let (id, entry) = (variant.by.node, EntryId { term: variant.term, index: LogIndex::ZERO.plus(index) });
     let story = format!("{id} and another server both logged entry {entry}, but their logs differ at or before it");
     selection.report(
-        InvariantViolation::new(LOG_MATCHING, story).against(known.by, "logged an entry with the same index and term"),
+        InvariantViolation::new(LOG_MATCHING, story)
+            .subject(Subject::Index(index as u64))
+            .against(known.by, "logged an entry with the same index and term"),
     )?;
     variants.others.push(variant);
     Ok(())

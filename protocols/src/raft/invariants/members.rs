@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use shaketable_sim::check::invariant::InvariantViolation;
 use shaketable_sim::id::NodeId;
+use shaketable_sim::view::Subject;
 
 use super::{RaftInvariants, View};
 use crate::raft::configuration::Configuration;
@@ -31,7 +32,9 @@ pub(super) fn check<O: Clone>(
     let (place, before) = before(index, view.log).unwrap_or((LogIndex::ZERO, view.base));
     let previous = view.log.term_at(place).and_then(|term| monitor.appended(EntryId { term, index: place }));
     let violation = |property, story| {
-        InvariantViolation::new(property, story).against_any(previous, "appended the previous configuration")
+        InvariantViolation::new(property, story)
+            .subject(Subject::Index(index.get()))
+            .against_any(previous, "appended the previous configuration")
     };
     if !quorums_meet(before, configuration) {
         let story = format!(

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
+use shaketable_sim::view::Subject;
 
 use super::ELECTION_SAFETY;
 use crate::raft::configuration::Configuration;
@@ -89,7 +90,7 @@ impl Votes {
                 let other = given.map_or("did not vote".to_owned(), |(other, _)| format!("voted for {other}"));
                 let story =
                     format!("{id} counts a vote from {voter} in term {}, but in that term {voter} {other}", view.term);
-                let breach = InvariantViolation::new(ELECTION_SAFETY, story);
+                let breach = InvariantViolation::new(ELECTION_SAFETY, story).subject(Subject::Votes(view.term.get()));
                 return Err(match given {
                     Some((_, vote)) => breach.against(vote, "cast its vote"),
                     None => {
@@ -116,7 +117,7 @@ impl Votes {
                     votes.len(),
                     voters.len()
                 );
-                Err(InvariantViolation::new(ELECTION_SAFETY, story))
+                Err(InvariantViolation::new(ELECTION_SAFETY, story).subject(Subject::Votes(view.term.get())))
             }
         }
     }
@@ -190,7 +191,7 @@ impl Voter {
             _ => format!("is back in term {} and can vote again in term {term}", view.term),
         };
         let story = format!("{id} voted for {candidate} in term {term}, but {holds}");
-        let breach = InvariantViolation::new(ELECTION_SAFETY, story);
+        let breach = InvariantViolation::new(ELECTION_SAFETY, story).subject(Subject::Votes(term.get()));
         match self.given.get(&term) {
             Some((_, given)) => breach.against(*given, "cast its vote"),
             None => breach,

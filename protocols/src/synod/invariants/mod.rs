@@ -14,6 +14,7 @@ use shaketable_sim::digest::digest_of;
 use shaketable_sim::history::History;
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::view::Subject;
 
 use super::learner::Heard;
 use super::proposer::Attempt;
@@ -208,7 +209,7 @@ impl Safety {
             .and_then(|()| instance.learner(id, view));
         looked.map_err(|mut breach| {
             breach.story = format!("for {key}, {}", breach.story);
-            breach
+            breach.subject(Subject::Key(key.to_string()))
         })
     }
 }

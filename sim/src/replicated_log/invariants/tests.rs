@@ -19,7 +19,7 @@ fn cluster(log_matching: bool, logs: &[u64]) -> LogInvariants {
 /// Returns the violation of an event as text, if there is one.
 fn event(all: &mut LogInvariants, node: usize, events: &[LogEvent]) -> Option<String> {
     let violation = all.check_event(NodeId::at(node), events).err()?;
-    Some(format!("{}: {}", violation.property, violation.story))
+    Some(format!("{}: {}", violation.property, violation.story.lines().next()?))
 }
 
 /// Writes an entry and syncs it.

@@ -164,6 +164,9 @@ impl<N: Node> Process<N> {
             core.before_traced_effect();
         }
         let interruption = if matches!(effect, Effect::Reached(_)) { None } else { core.interruption(node, !held) };
+        if let (Some(recorder), None) = (&mut core.recorder, &interruption) {
+            recorder.next_effect(node, held);
+        }
         if interruption.is_some() || held || core.recorder.is_none() {
             return interruption;
         }

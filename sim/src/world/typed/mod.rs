@@ -131,9 +131,8 @@ impl<'a, N: Node> Typed<'a, N> {
         let Some(state) = self.processes[node.index()].state.as_deref() else { return };
         let observation = state.observe();
         let changed = core.machines[node.index()].observation != observation;
-        if let Some(recorder) = &mut core.recorder {
-            recorder.observed(node, changed, observation, state.details());
-            core.applying = None;
+        if core.recorder.is_some() {
+            core.trace_state(node, changed, state);
         }
         if changed {
             core.observed(self, node, observation);
@@ -187,6 +186,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
         Traits {
             connected: N::CONNECTED,
             copyable: N::COPYABLE,
+            epoch_name: N::EPOCH_NAME,
             is_built_in: self.hooks.is_built_in,
             limits_membership_changes: self.hooks.limits_membership_changes,
             several_logs: N::has_several_logs(self.config),

@@ -1,0 +1,28 @@
+//! The newest version of each key, and the ring, for figures.
+
+use shaketable_sim::id::Key;
+use shaketable_sim::spec::Spec;
+use shaketable_sim::view::{Cell, Ring, View};
+
+use super::Store;
+use super::ownership;
+
+impl<S: Spec> Store<S> {
+    pub(super) fn show_keys(&self, view: &mut View<'_>) {
+        if let Some(replica) = &self.replica {
+            for &(key, _) in view.unseen(replica.changes()) {
+                let newest = replica.newest(key).map(|newest| &newest.version);
+                view.key("key", key, newest.map(|new| Cell::serialized(new.tag.counter, &new.value).version(new.tag)));
+            }
+        }
+        let ring @ ownership::View { epoch, members, .. } = &self.ring.view;
+        let build = || Ring::new(epoch, ring, self.config.layout.tokens(members));
+        view.ring(ring, build, |key| {
+            let key: Key = key.parse().ok()?;
+            let mut replicas = Vec::new();
+            // During a change, a node can be both a present and a next replica.
+            self.ring.of(key).iter().for_each(|node| replicas.extend((!replicas.contains(node)).then_some(*node)));
+            Some((self.ring.point(key).place(), replicas))
+        });
+    }
+}

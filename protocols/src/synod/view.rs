@@ -1,0 +1,24 @@
+//! The promise, the accepted value and the decision of each decree, for figures.
+
+use shaketable_sim::id::Key;
+use shaketable_sim::spec::Spec;
+use shaketable_sim::view::{Cell, View};
+
+use super::{Decree, Synod, Touched};
+
+impl<S: Spec> Synod<S> {
+    pub(super) fn show_decrees(&self, view: &mut View<'_>) {
+        let touched = match self.touched {
+            Touched::All => self.decrees.range(..),
+            Touched::One(key) => self.decrees.range(key..=key),
+        };
+        touched.for_each(|(key, decree)| show(*key, decree, view));
+    }
+}
+
+fn show<O: Clone + Eq + std::fmt::Display>(key: Key, decree: &Decree<O>, view: &mut View<'_>) {
+    view.key("promise", key, decree.acceptor.promised().map(|ballot| Cell::new(ballot.round, "").version(ballot)));
+    let accepted = decree.acceptor.vote().map(|vote| Cell::new(vote.ballot.round, &vote.value).version(vote.ballot));
+    view.key("vote", key, accepted);
+    view.key("decision", key, decree.learner.decided().map(|value| Cell::new(0, value).version("").decided(true)));
+}

@@ -1,0 +1,129 @@
+use std::cell::Cell as Counter;
+
+use super::*;
+
+const NODE: NodeId = NodeId::at(0);
+
+/// Shows data in an event, after which the disk has these written and durable positions.
+fn record(recorder: &mut DataRecorder, event: u64, disk: (u64, u64), show: impl Fn(&mut View<'_>)) -> Vec<Update> {
+    let disk = DiskPosition { written: disk.0, durable: disk.1 };
+    recorder.record((NODE, event), (disk, false), "epoch", &show)
+}
+
+fn log(terms: &[u64]) -> impl Fn(&mut View<'_>) {
+    move |view| view.log("index", 1..=terms.len() as u64, 0, |index| Some(Cell::new(terms[index as usize - 1], "")))
+}
+
+fn entry(index: u64, term: u64) -> Update {
+    Update::Entry("index".to_owned(), index, Some(Cell::new(term, "")))
+}
+
+fn bounds(last: u64) -> Update {
+    Update::Bounds("index".to_owned(), 1, last, 0)
+}
+
+fn key(name: &str, epoch: Option<u64>) -> Update {
+    Update::Key("key".to_owned(), name.to_owned(), epoch.map(|epoch| Cell::new(epoch, "")))
+}
+
+#[test]
+fn only_the_changed_suffix_of_a_log_is_recorded() {
+    let recorder = &mut DataRecorder::default();
+    assert_eq!(record(recorder, 1, (1, 0), log(&[1, 1])), [bounds(2), entry(1, 1), entry(2, 1)]);
+    assert_eq!(record(recorder, 2, (1, 0), log(&[1, 1])), []);
+    assert_eq!(record(recorder, 3, (2, 0), log(&[1, 2, 2])), [bounds(3), entry(2, 2), entry(3, 2)]);
+    assert_eq!(record(recorder, 4, (3, 0), log(&[1])), [bounds(1)]);
+    assert_eq!(record(recorder, 5, (4, 0), log(&[1, 2])), [bounds(2), entry(2, 2)], "a removed entry returns");
+}
+
+#[test]
+fn an_event_reads_one_entry_of_an_unchanged_log() {
+    let (recorder, reads) = (&mut DataRecorder::default(), Counter::new(0));
+    let read = |_| {
+        reads.set(reads.get() + 1);
+        Some(Cell::new(1, ""))
+    };
+    for event in 1..=10 {
+        record(recorder, event, (0, 0), |view| view.log("index", 1..=1_000, 0, read));
+    }
+    assert_eq!(reads.get(), 1_000 + 9);
+}
+
+#[test]
+fn a_restart_compares_the_whole_log_and_removes_the_keys_that_are_gone() {
+    let recorder = &mut DataRecorder::default();
+    record(recorder, 1, (0, 0), |view| {
+        log(&[1, 1, 1])(view);
+        ["a", "b"].into_iter().for_each(|name| view.key("key", name, Some(Cell::new(1, ""))));
+    });
+    recorder.crashed(NODE);
+    let updates = record(recorder, 2, (0, 0), |view| {
+        log(&[2, 1, 1])(view);
+        view.key("key", "b", Some(Cell::new(1, "")));
+    });
+    assert_eq!(updates, [entry(1, 2), key("a", None), Update::Synced(2)]);
+}
+
+#[test]
+fn a_table_loses_the_rows_that_it_omits() {
+    let recorder = &mut DataRecorder::default();
+    record(recorder, 1, (0, 0), |view| view.table("key", [("a", Cell::new(1, "")), ("b", Cell::new(1, ""))]));
+    let updates = record(recorder, 2, (1, 0), |view| view.table("key", [("b", Cell::new(2, ""))]));
+    assert_eq!(updates, [key("b", Some(2)), key("a", None)]);
+}
+
+#[test]
+fn a_change_is_synced_with_its_own_write_or_else_with_the_next() {
+    let recorder = &mut DataRecorder::default();
+    let durable = |durable| DiskPosition { written: 2, durable };
+    record(recorder, 1, (0, 0), log(&[]));
+    record(recorder, 2, (1, 0), log(&[1]));
+    record(recorder, 3, (1, 0), log(&[1, 1]));
+    assert_eq!(recorder.synced(NODE, durable(0)), None);
+    assert_eq!(recorder.synced(NODE, durable(1)), Some(Update::Synced(2)), "event 3 wrote nothing");
+    assert_eq!(recorder.synced(NODE, durable(2)), Some(Update::Synced(3)));
+}
+
+#[test]
+fn a_list_is_read_once_in_each_incarnation() {
+    let recorder = &mut DataRecorder::default();
+    record(recorder, 1, (0, 0), |view| assert_eq!(view.unseen(&[1, 2]), [1, 2]));
+    record(recorder, 2, (0, 0), |view| assert_eq!(view.unseen(&[1, 2, 3]), [3]));
+    recorder.crashed(NODE);
+    record(recorder, 3, (0, 0), |view| assert_eq!(view.unseen(&[1]), [1]));
+}
+
+#[test]
+fn a_ring_and_the_placement_of_a_key_are_recorded_once() {
+    let recorder = &mut DataRecorder::default();
+    let show = |version: u64, epoch: u64| {
+        move |view: &mut View<'_>| {
+            view.key("key", "a", Some(Cell::new(epoch, "")));
+            view.ring(&version, || Ring::new(version, "n1", [(1 << 63, NODE)]), |_| Some((1 << 62, vec![NODE])));
+        }
+    };
+    let ring = |version: &str| {
+        Update::NewRing(Ring { version: version.into(), members: "n1".into(), tokens: vec![(1 << 15, "n1".into())] })
+    };
+    let placed = |ring| Update::Placement(ring, "a".to_owned(), 1 << 14, vec!["n1".to_owned()]);
+    assert_eq!(record(recorder, 1, (1, 0), show(7, 1)), [key("a", Some(1)), ring("7"), placed(0), Update::Ring(0)]);
+    assert_eq!(record(recorder, 2, (2, 0), show(7, 2)), [key("a", Some(2))]);
+    assert_eq!(record(recorder, 3, (3, 0), show(8, 2)), [ring("8"), placed(1), Update::Ring(1)]);
+    assert_eq!(record(recorder, 4, (4, 0), show(7, 2)), [Update::Ring(0)]);
+}
+
+#[test]
+fn long_values_stay_distinct() {
+    let cell = |last: char| Cell::new(0, format!("{}{last}", "é".repeat(500)));
+    assert_ne!(cell('a'), cell('b'));
+    assert!(cell('a').value.chars().count() < MAX_VALUE + 10);
+}
+
+#[test]
+fn every_subject_is_decoded_from_its_line() {
+    let key = Subject::Key("slot 7".to_owned());
+    for subject in [Subject::Index(1), Subject::Slot(2), key, Subject::Votes(3), Subject::Promises(4)] {
+        assert_eq!(Subject::in_story(&["a headline".to_owned(), subject.line()]), Some(subject));
+    }
+    assert_eq!(Subject::in_story(&["subject: a letter 3".to_owned()]), None);
+}
