@@ -87,7 +87,7 @@ const ADDRESS = [
   ["runs", "runs", oneOf("0", "1", "both")], ["from", "from", NUMBER], ["to", "to", NUMBER], ["c", "cursor", NUMBER],
   ["s", "selected", refTo((trace) => trace.count)], ["lane", "lane", refTo((trace) => trace.run.lanes.length)],
   ["kinds", "hiddenKinds", LIST], ["labels", "hiddenLabels", LIST], ["lanes", "hiddenLanes", LIST], ["routine", "routine", FLAG],
-  ["theme", "theme", oneOf("auto", "light", "dark")], ["main", "main", oneOf("cause", "lanes", "table", "requests", "log", "plots")],
+  ["theme", "theme", oneOf("auto", "light", "dark")], ["main", "main", oneOf("cause", "cluster", "lanes", "table", "requests", "log", "plots")],
   ["side", "side", oneOf("story", "event", "state", "filters")], ["k", "hops", NUMBER], ["pins", "pins", LIST], ["q", "query", TEXT],
   ["logs", "hiddenLogs", LIST], ["log", "logOptions", LIST], ["exclude", "logExclude", TEXT], ["line", "logLine", NUMBER],
   ["operations", "hiddenOperations", LIST], ["plot-from", "plotFrom", NUMBER], ["plot-to", "plotTo", NUMBER],
@@ -117,6 +117,7 @@ function readAddress(hash, initial, traces) {
   if (state.from >= state.to) [state.from, state.to] = [initial.from, initial.to];
   if (traces.length < 2) state.runs = "0";
   if (state.main === "cause" && !traces.some((trace) => trace.run.cause)) state.main = "lanes";
+  if (state.main === "cluster" && !hasCluster(traces)) state.main = "lanes";
   if (state.main === "log" && !hasLog(traces)) state.main = "lanes";
   if (state.main === "requests" && !hasRequests(traces)) state.main = "lanes";
   if (!traces.some(({ traffic }) => traffic.passing(state.connection).includes(true))) state.connection = "";

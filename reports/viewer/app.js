@@ -124,17 +124,21 @@ class App {
     return new Shown(trace, (i) => kinds[trace.kind[i]] && (trace.label[i] < 0 || labels[trace.label[i]]) && (routine || !(trace.flags[i] & ROUTINE)) && isConnected(i));
   }
 
-  /** The shown events whose kind, label, details or log lines contain the words. The Log and Requests tabs have their own search. */
+  /** The shown events whose kind, label, details, changes, log lines or rows in the Cause tab contain the words. The Log and Requests tabs have their own search. */
   search() {
     const pattern = patternOf(this.view.query);
     return this.traces.map((trace, i) => {
       if (!pattern || this.view.main === "log" || this.view.main === "requests") return [];
       const { run, kind, label, detail, log, isProgram } = trace;
       const names = run.kinds.map((key) => `${key}\n${kindName(key)}`);
-      const [kinds, labels, details] = [names, run.labels, run.details].map((texts) => texts.map((text) => pattern.test(text)));
-      const logging = new Set(log.events.filter((_, line) => pattern.test(log.lines[line])));
+      const [kinds, labels] = [names, run.labels].map((texts) => texts.map((text) => pattern.test(text)));
+      // The page shows `"term":17` as `term 17`.
+      const details = run.details.map((text) => pattern.test(text) || pattern.test(text.replace(/":"?/g, " ")));
+      const matching = new Set(log.events.filter((_, line) => pattern.test(log.lines[line])));
+      trace.changeEvent.forEach((event, c) => pattern.test(`${fieldName(run, run.fields[trace.changeField[c]])} ${run.values[trace.changeValue[c]]}`) && matching.add(event));
+      for (const row of run.cause?.rows ?? []) if ([row.text, row.why ?? "", ...row.effects].some((text) => pattern.test(text))) matching.add(row.event);
       return this.shown[i].events.filter((event) =>
-        kinds[kind[event]] || labels[label[event]] || details[detail[event]] || logging.has(event) || (isProgram && pattern.test(trace.captionOf(event))));
+        kinds[kind[event]] || labels[label[event]] || details[detail[event]] || matching.has(event) || (isProgram && pattern.test(trace.captionOf(event))));
     });
   }
 

@@ -26,14 +26,30 @@ function splitStory(story) {
 
 class CauseView extends Pane {
   drawn = NaN;
+  figure = h("div", { class: "figure" });
+
+  start() {
+    new ResizeObserver(() => requestAnimationFrame(() => this.paint())).observe(this.place);
+    return this;
+  }
+
+  paint() {
+    const { app, place, drawn } = this;
+    const figure = app.traces[drawn]?.run.cause?.figure;
+    if (place.hidden) return;
+    this.figure.hidden = !figure;
+    if (figure) this.figure.replaceChildren(pictureElement(app, drawn, (surface) => drawFigure(app.palette, figure, place.clientWidth, surface)));
+  }
 
   update() {
     const { app, place } = this;
     place.hidden = app.view.main !== "cause";
     if (place.hidden) return;
     const run = explainedRun(app);
-    if (run !== this.drawn) place.replaceChildren(...drawSequence(app, run));
+    const isNew = run !== this.drawn;
+    if (isNew) place.replaceChildren(this.figure, ...drawSequence(app, run));
     this.drawn = run;
+    if (isNew || app.touched("theme", "main")) this.paint();
     const { selected } = app.view;
     for (const row of every("[data-event]", place)) row.ariaCurrent = String(selected?.[0] === run && selected[1] === Number(row.dataset.event));
   }
@@ -102,6 +118,7 @@ function drawCause(app, cause, violation) {
         actual === null && broken?.doc ? h("div", { class: "property" }, h("dt", {}, "Property"), h("dd", {}, broken.doc)) : null,
         fact(cause.hasMinimalFaults ? "Necessary faults" : "Faults", faults.length === 0 ? "none" : faults.join("; ") + others),
         cause.advice ? fact("Advice", cause.advice) : null,
+        cause.shrink ? fact("Shorter run", h("code", {}, cause.shrink)) : null,
         notation.length > 0 ? fact("Notation", ...notation.flatMap(([example, meaning], i) => [i > 0 ? "; " : "", h("code", {}, example), ` ${meaning}`])) : null)),
     drawSuspects(app, cause.requests ?? []),
     drawDetails(isRace(violation) ? [] : details),

@@ -56,7 +56,7 @@ async function readBlock(base64) {
   return { header: JSON.parse(new TextDecoder().decode(bytes.subarray(4, 4 + length))), columns: bytes.subarray(4 + length) };
 }
 
-/** @param {string} data the block of the runs; then, after commas, those of their logs and their traffic, if they have any */
+/** @param {string} data the block of the runs; then, after commas, those of their logs, their traffic and their nodes' data, if they have any */
 async function readPage(data) {
   const blocks = await Promise.all(data.split(",").map(readBlock));
   /** @type {{header: PageHeader, columns: Uint8Array}} */
@@ -67,6 +67,9 @@ async function readPage(data) {
     /** @type {TrafficHeader | undefined} */
     const traffic = blocks[2]?.header[i];
     if (traffic) trace.traffic = Traffic.read(traffic, readColumns(traffic.columns, blocks[2].columns), trace.time);
+    /** @type {DataHeader | undefined} */
+    const shown = blocks[3]?.header[i];
+    if (shown?.columns.event[2]) trace.cluster = new ClusterData(shown, readColumns(shown.columns, blocks[3].columns), trace);
     return trace;
   });
   return { header, traces };
@@ -114,10 +117,16 @@ const KIND_NAMES = new Map([["ask", "invoke"], ["answer", "return"]]);
 /** The displayed name of an event type. @param {string} kind */
 const kindName = (kind) => KIND_NAMES.get(kind) ?? kind;
 
+/** The displayed name of a field of a node's state. @param {RunHeader} run @param {string} field */
+const fieldName = (run, field) => (field === "epoch" ? (run.epochName ?? field) : field);
+
 /** @param {Trace[]} traces */
 const hasLog = (traces) => traces.some(({ log }) => log.lines.length + log.omittedBefore + log.omittedAfter > 0);
 
 class Trace {
+  /** @type {ClusterData | null} */
+  cluster = null;
+
   /** @param {RunHeader} run @param {Record<string, Float64Array>} read @param {Log} log */
   constructor(run, read, log = { events: [], lines: [], omittedBefore: 0, omittedAfter: 0, hasGaps: false }) {
     /** @param {string} name @param {number} length */

@@ -44,7 +44,7 @@ function drawChanges(app, run, event) {
   const { changeEvent, changeField, lane, run: { fields } } = app.traces[run];
   const changed = new Set(changeField.subarray(lowerBound(changeEvent, event), lowerBound(changeEvent, event + 1)));
   const value = (/** @type {string} */ name, /** @type {number} */ at) => app.states[run].value(lane[event], name, at);
-  const rows = Array.from(changed, (field) => fields[field]).map((name) => stateRow(name, value(name, event - 1), value(name, event))).filter((row) => row.querySelector(".changed"));
+  const rows = Array.from(changed, (field) => fields[field]).map((name) => stateRow(fieldName(app.traces[run].run, name), value(name, event - 1), value(name, event))).filter((row) => row.querySelector(".changed"));
   return rows.length === 0 ? null : section("State changes", stateTable(["field", "before", "after"], rows));
 }
 
@@ -126,9 +126,11 @@ function drawState(app) {
   } }, ...options);
   const events = trace.laneEvents[lane];
   const last = events[lowerBound(events, app.now(run) + 1) - 1] ?? -1;
+  const stopped = stoppedAt(trace.run, lane, app.view.cursor - app.shifts[run]);
   return [
     h("section", {}, h("p", { class: "hops" }, h("label", { for: "lane" }, "Lane"), choose, h("span", { class: "muted" }, `at ${exactly(app.view.cursor - app.shifts[run])}`)),
       last < 0 ? aside("This lane has no events yet.") : h("p", {}, "Last event: ", eventLink(app, [run, last], "last", `${trace.words(last)}, ${clock(trace.time[last])}`))),
+    stopped ? h("p", { class: "message" }, `${trace.run.lanes[lane].name} is ${stopped}. This is its last state.`) : null,
     two ? compareStates(app, trace.run.lanes[lane].name) : ownState(app, run, lane, last),
     trace.isProgram ? drawOpenRequests(app, run, lane) : null,
     trace.isProgram && last >= 0 ? drawLog(app, [run, last]) : null,
@@ -151,7 +153,7 @@ function ownState(app, run, lane, last) {
   const [before, after] = [app.states[run].at(lane, last - 1), app.states[run].at(lane, last)];
   const names = app.traces[run].run.fields.filter((name) => before.has(name) || after.has(name));
   if (names.length === 0) return app.traces[run].isProgram ? null : aside("This lane has no state at this time.");
-  return stateTable(["field", "before", "after", "plot"], names.map((name) => stateRow(name, before.get(name), after.get(name), false, pinCell(app, name))));
+  return stateTable(["field", "before", "after", "plot"], names.map((name) => stateRow(fieldName(app.traces[run].run, name), before.get(name), after.get(name), false, pinCell(app, name))));
 }
 
 /** @param {App} app @param {string} name */
@@ -162,5 +164,5 @@ function compareStates(app, name) {
   const different = fields.filter((field) => a.get(field) !== b.get(field)).length;
   return h("section", {}, h("p", {}, different === 0 ? `${name} is in the same state in both runs.` : `${different} of ${fields.length} fields differ between the runs.`),
     stateTable(["field", ...app.traces.map((trace, run) => `${"AB"[run]}: ${trace.run.name}`), "plot"],
-      fields.map((field) => stateRow(field, a.get(field), b.get(field), true, pinCell(app, field)))));
+      fields.map((field) => stateRow(fieldName(app.traces[0].run, field), a.get(field), b.get(field), true, pinCell(app, field)))));
 }

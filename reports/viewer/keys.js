@@ -48,13 +48,16 @@ function stepLane(app, step) {
   announce(`Lane ${next.name}`);
 }
 
-/** What each key does. The help, in the page, says it in words. @param {App} app @param {Toolbar} toolbar @param {Header} header @param {Plots} plots @param {LogView} log @returns {Record<string, () => void>} */
-function keyActs(app, toolbar, header, plots, log) {
+/** What each key does. The help, in the page, says it in words. @param {App} app @param {Toolbar} toolbar @param {Header} header @param {Plots} plots @param {LogView} log @param {ClusterView} cluster @returns {Record<string, () => void>} */
+function keyActs(app, toolbar, header, plots, log, cluster) {
   const openPlots = () => (app.view.main === "plots" ? plots : null);
   const axis = () => openPlots() ?? app;
   const step = (/** @type {number} */ by) => (openPlots() ? plots.step(by) : stepAlong(app, by));
   return {
     c: () => app.change({ main: app.view.main === "cause" || explainedRun(app) < 0 ? "lanes" : "cause" }),
+    u: () => (hasCluster(app.traces) ? app.change({ main: app.view.main === "cluster" ? "lanes" : "cluster" }) : announce("The nodes of this run show no data.")),
+    j: () => cluster.step(1),
+    k: () => cluster.step(-1),
     v() {
       app.goToViolation();
       plots.reveal();
@@ -95,8 +98,8 @@ function keyActs(app, toolbar, header, plots, log) {
     "4": () => app.change({ side: "filters" }),
     y: () => header.copyLine(),
     Y: () => header.copyLink(),
-    i: () => exportPng(app, openPlots()),
-    s: () => exportSvg(app, openPlots()),
+    i: () => exportPng(app, openPicture(app, plots, cluster)),
+    s: () => exportSvg(app, openPicture(app, plots, cluster)),
     C: () => header.nextTheme(),
     Escape: () => app.select(null),
     "?": openHelp,
@@ -111,7 +114,7 @@ function ownsKey(target, key) {
   if (key === "Enter" || key === " ") return target.closest("button, summary, a, [role=grid]") !== null;
   // What scrolls keeps the keys that scroll.
   if (/^Arrow(Left|Right)/.test(key)) return target.closest("#log, .wide") !== null;
-  return /^(Arrow(Up|Down)|Page|Home|End)/.test(key) && target.closest(".panel, .cause, #log, #plots, [role=grid]") !== null;
+  return /^(Arrow(Up|Down)|Page|Home|End)/.test(key) && target.closest(".panel, .cause, #cluster, #log, #plots, [role=grid]") !== null;
 }
 
 /** Listens to the keys, and to the buttons that do what a key does. @param {Record<string, () => void>} acts */

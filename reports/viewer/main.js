@@ -3,6 +3,7 @@
 
 const NAMES_WIDTH = 90;
 const TITLE_HEIGHT = 22;
+const FIGURE_WIDTH = 900;
 
 /** @param {App} app @param {Blob} blob @param {string} ending */
 function offer(app, blob, ending) {
@@ -41,21 +42,27 @@ function drawPlotsPicture(plots, surface) {
   return { width, height, title };
 }
 
-/** @param {App} app @param {Plots | null} plots to save instead of the timeline */
-function exportSvg(app, plots) {
+/** The picture of the open tab, or else the timeline. @param {App} app @param {Plots} plots @param {ClusterView} cluster @returns {(surface: NewSurface) => Picture} */
+function openPicture(app, plots, cluster) {
+  const { main } = app.view;
+  const figure = app.traces[explainedRun(app)]?.run.cause?.figure;
+  if (main === "cause" && figure) return (surface) => drawFigure(app.palette, figure, FIGURE_WIDTH, surface);
+  if (main === "cluster" && app.traces[app.active].cluster) return (surface) => cluster.draw(app.active, surface);
+  return (surface) => (main === "plots" ? drawPlotsPicture(plots, surface) : drawPicture(app, surface));
+}
+
+/** @param {App} app @param {(surface: NewSurface) => Picture} draw */
+function exportSvg(app, draw) {
   const svg = svgSurface();
-  const { width, height, title } = plots ? drawPlotsPicture(plots, () => svg) : drawPicture(app, () => svg);
+  const { width, height, title } = draw(() => svg);
   const head = `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">`;
   offer(app, new Blob([`${head}<title>${escapeXml(title)}</title>\n${svg.parts.join("\n")}\n</svg>\n`], { type: "image/svg+xml" }), ".svg");
 }
 
-/** @param {App} app @param {Plots | null} plots to save instead of the timeline */
-function exportPng(app, plots) {
+/** @param {App} app @param {(surface: NewSurface) => Picture} draw */
+function exportPng(app, draw) {
   const canvas = h("canvas");
-  /** @param {number} width @param {number} height */
-  const surface = (width, height) => contextOf(canvas, width, height, 2);
-  if (plots) drawPlotsPicture(plots, surface);
-  else drawPicture(app, surface);
+  draw((width, height) => contextOf(canvas, width, height, 2));
   canvas.toBlob((blob) => blob && offer(app, blob, ".png"), "image/png");
 }
 
@@ -67,14 +74,15 @@ function assemble(app) {
   const requests = new RequestsView(app, one("#requests")).start();
   const toolbar = new Toolbar(app, one("#toolbar"), { log, requests }).start();
   new Overview(app, one("#overview")).start();
-  new CauseView(app, one("#cause"));
+  new CauseView(app, one("#cause")).start();
+  const cluster = new ClusterView(app, one("#cluster")).start();
   new Stage(app, one("#stage")).start();
   new EventTable(app, one("#table")).start();
   const plots = new Plots(app, one("#plots")).start();
   new Scrubber(app, one("#scrub")).start();
   new Legend(app, one("#legend"));
   new Side(app, one("#side"));
-  listenToKeys(keyActs(app, toolbar, header, plots, log));
+  listenToKeys(keyActs(app, toolbar, header, plots, log, cluster));
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => app.refresh());
   app.refresh();
 }

@@ -123,7 +123,7 @@ class Overview extends Pane {
       const y = top + 1 + (rivals.some((other) => other.from < leader.from) ? height : 0);
       pen.rects([x, y, width, height], { fill: palette.lanes[leader.lane % LANE_COLOURS] });
       const { name } = traces[run].run.lanes[leader.lane];
-      const labels = leader.epoch === "" ? [`${name} leads`, name] : [`${name} leads, epoch ${leader.epoch}`, `${name} · ${leader.epoch}`, leader.epoch];
+      const labels = leader.epoch === "" ? [`${name} leads`, name] : [`${name} leads, ${fieldName(traces[run].run, "epoch")} ${leader.epoch}`, `${name} · ${leader.epoch}`, leader.epoch];
       const words = labels.find((text) => pen.measure(text, 10) + 6 < width);
       if (words && rivals.length === 0) pen.text(x + 3, y + height / 2 + 0.5, words, { fill: palette.ink.back, size: 10, bold: true });
     }

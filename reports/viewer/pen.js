@@ -8,6 +8,7 @@ const ROLE_PATTERNS = {
   follower: { width: 1.5 },
   learner: { width: 2, dash: [2, 4] },
   peer: { width: 2 },
+  outsider: { width: 1, dash: [1, 4] },
 };
 /** For the roles of other protocols, by their first appearance. */
 const OTHER_PATTERNS = [{ width: 3.5 }, { width: 2.5, dash: [9, 3] }, { width: 2, dash: [4, 3] }, { width: 2, dash: [9, 3, 2, 3] }];

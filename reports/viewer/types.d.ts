@@ -1,7 +1,7 @@
 // The data that the page carries, as its header says it. Times are nanoseconds of simulated time.
 
 type Theme = "auto" | "light" | "dark";
-type MainTab = "cause" | "lanes" | "table" | "requests" | "log" | "plots";
+type MainTab = "cause" | "cluster" | "lanes" | "table" | "requests" | "log" | "plots";
 type SideTab = "story" | "event" | "state" | "filters";
 type Ref = [run: number, index: number];
 
@@ -12,7 +12,8 @@ interface Violation {
   against: number[];
 }
 // Where the data says null for "to the end of the run", reading it fills in the end.
-interface Fault { kind: string; what: string; from: number; to: number; lanes: number[]; event: number }
+/** `links` lists the sender and the receiver of each cut link. */
+interface Fault { kind: string; what: string; from: number; to: number; lanes: number[]; event: number; links?: number[] | null }
 interface Down { lane: number; from: number; to: number; why: "crash" | "pause" }
 interface Operation {
   lane: number; asked: string; answer: string | null; outcome: "ok" | "failed" | "unknown";
@@ -31,7 +32,31 @@ interface CauseRow {
 }
 /** A request that may explain the violation. `index` is that of its exchange. */
 interface SuspectRequest { index: number; title: string; route: string; time: string; text: string; why: string }
+type NewSurface = (width: number, height: number) => Surface;
+/** A part of a picture that stands for an event. */
+interface Area { box: number[]; event: number; text: string }
+interface Picture { width: number; height: number; title: string; areas?: Area[] }
+
+interface FigureCell { text: string; colour: number | null; isCommitted: boolean; isUnsynced: boolean; isChanged: boolean }
+interface FigureRow { cells: (FigureCell | null)[]; epoch: string; status: string }
+interface Figure {
+  title: string; axis: string; columns: { text: string; isSubject: boolean }[]; epochName: string | null; nodes: string[]; omittedNodes: number;
+  frames: { event: number; time: string; sentence: string; rows: FigureRow[] }[];
+  legend: [symbol: string, meaning: string][];
+}
+
+/** The fourth block of a page. A word is null if it was omitted, and so are the tokens of a ring. */
+interface DataHeader {
+  words: (string | null)[]; columns: RunHeader["columns"];
+  rings: { version: string; members: string; tokens: [position: number, node: string][] | null; keys: [key: number, position: number, replicas: string][] }[];
+}
+/** `version` and `value` are words, or -1. `since` is the event that stored them. */
+interface NodeCell { epoch: number; version: number; value: number; isDecided: boolean; isProposed: boolean; since: number }
+interface NodeShape { first: number; last: number; commit: number; cells: Map<number, NodeCell> }
+interface NodeData { shapes: Map<number, NodeShape>; ring: number; synced: number }
+
 interface Cause {
+  figure?: Figure | null; shrink?: string | null;
   requests?: SuspectRequest[];
   anomaly: string; expected: string | null; actual: string | null; faults: string[]; otherFaults: number; advice?: string | null; hasMinimalFaults?: boolean;
   operations: { id: string; asked: string; result: string; start: string; end: string | null; culprit: boolean }[];
@@ -39,7 +64,7 @@ interface Cause {
 }
 interface RunHeader {
   /** Older data has none of these. `events` counts simulated events, including unrecorded ones. */
-  cause?: Cause | null; events?: number | null; bugDoc?: string | null; summary?: [label: string, lines: string[]][];
+  epochName?: string; cause?: Cause | null; events?: number | null; bugDoc?: string | null; summary?: [label: string, lines: string[]][];
   name: string; scenario: string; protocol: string; bug: string | null; seed: string; digest: string;
   reproduce: string; end: number; verdict: "violation" | "pass" | "inconclusive"; violation: Violation | null;
   lanes: LaneHeader[]; kinds: string[]; labels: string[]; details: string[]; fields: string[]; values: string[];

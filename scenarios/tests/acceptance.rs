@@ -8,6 +8,7 @@ mod cli;
 mod common;
 mod determinism;
 mod explanations;
+mod figures;
 mod gallery;
 mod generated;
 mod hunt;

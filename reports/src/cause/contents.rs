@@ -22,6 +22,10 @@ pub(crate) fn body(message: &Value, longest: usize) -> String {
     if let Some(says) = message["says"].as_str() {
         return cut(says, longest);
     }
+    // The envelope of a consensus adapter only repeats the name and the term.
+    if let (Some(content), Some(_)) = (message["body"]["content"].as_str(), message["body"].get("talk")) {
+        return cut(content, longest);
+    }
     let name = message["msg"].as_str().unwrap_or_default().split('/').next().unwrap_or_default();
     cut(&compact(&message["body"], name), longest)
 }

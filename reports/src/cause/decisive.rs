@@ -9,10 +9,8 @@ use shaketable_sim::sort::CompactSort;
 use super::{Failure, Weight, effects};
 use crate::recording::{Band, Change, Down, Fate, LaneAt, LaneKind, Operation, Part, Place, Recording, Stop};
 
-/// Maximum number of operations, of faults and of elections.
+/// Maximum number of operations.
 const OPERATIONS: usize = 5;
-const FAULTS: usize = 7;
-const ELECTIONS: usize = 3;
 
 /// Maximum number of earlier responses of a quorum, and of the node's events that are searched.
 const QUORUM: usize = 2;
@@ -41,6 +39,8 @@ pub(super) enum Reason {
     Elected,
     /// It sent the offending message that this event received.
     Sent(Place),
+    /// It changes or commits the disputed data.
+    Changed,
     /// It is among the events with the highest rank.
     Ranked,
 }
@@ -90,7 +90,8 @@ pub(super) fn involved(recording: &Recording) -> Vec<&Operation> {
     found
 }
 
-pub(super) fn find(failure: &Failure<'_>) -> Chosen {
+/// The events that the violation names, and those of its operations.
+pub(super) fn named(failure: &Failure<'_>) -> Chosen {
     let mut chosen = Chosen::new();
     if !failure.is_at_deadline() {
         add(&mut chosen, failure.shown, Reason::Violation);
@@ -102,26 +103,6 @@ pub(super) fn find(failure: &Failure<'_>) -> Chosen {
     failure.violation.against.iter().for_each(|place| add(&mut chosen, *place, Reason::Conflict));
     for (index, operation) in failure.operations.iter().enumerate() {
         add_operation(failure, index, operation, &mut chosen);
-    }
-    let first = chosen.keys().next().copied().unwrap_or(failure.shown);
-    for place in quorum(failure) {
-        chosen.entry(place).or_default();
-    }
-    let lanes: Vec<LaneAt> = chosen.keys().map(|place| failure.recording.event(*place).lane).collect();
-    for band in faults(failure, first, &lanes) {
-        add_fault(failure, band, &mut chosen);
-    }
-    let first = chosen.keys().next().copied().filter(|first| *first < failure.shown).unwrap_or(Place(0));
-    let recording = failure.recording;
-    let elections =
-        recording.changes.iter().filter(|change| change.event <= failure.shown && elects(recording, change));
-    for change in elections.rev().take(ELECTIONS) {
-        // The leader at the beginning is only context.
-        if change.event < first {
-            chosen.entry(change.event).or_default();
-            break;
-        }
-        add(&mut chosen, change.event, Reason::Elected);
     }
     chosen
 }
@@ -138,14 +119,14 @@ pub(super) fn quorum(failure: &Failure<'_>) -> Vec<Place> {
     failure.before(last.lane, failure.shown).take(if counts { RECENT } else { 0 }).filter(alike).take(QUORUM).collect()
 }
 
-fn add(chosen: &mut Chosen, place: Place, reason: Reason) {
+pub(super) fn add(chosen: &mut Chosen, place: Place, reason: Reason) {
     let reasons = chosen.entry(place).or_default();
     if !reasons.contains(&reason) {
         reasons.push(reason);
     }
 }
 
-fn elects(recording: &Recording, change: &Change) -> bool {
+pub(super) fn elects(recording: &Recording, change: &Change) -> bool {
     recording.fields.word(change.field) == "role" && recording.values.word(change.value) == "leader"
 }
 
@@ -188,46 +169,46 @@ pub(super) fn before_violation<'a>(failure: &Failure<'a>) -> impl Iterator<Item 
     faults.filter(|band| !ineffective.contains(&band.event))
 }
 
-/// The faults of the slice. If there are too many, those stay that were active since the
-/// `first` decisive event, hit one of `lanes`, or destroyed data; of equal ones, the latest.
-fn faults<'a>(failure: &Failure<'a>, first: Place, lanes: &[LaneAt]) -> Vec<&'a Band> {
+/// Orders the faults of programs, whose traces show no data. Those come first that were active
+/// since the `first` decisive event, hit one of `lanes`, or destroyed data; of equal ones, the
+/// latest.
+pub(super) fn program_faults<'a>(failure: &Failure<'a>, first: Place, lanes: &[LaneAt]) -> Vec<&'a Band> {
     let recording = failure.recording;
     let since = recording.event(first).at;
     let mut bands: Vec<&Band> = before_violation(failure).collect();
-    // A known cause needs no fault that had ended before its story began.
-    bands.retain(|band| failure.acknowledgement.is_none() || band.to.is_none_or(|to| to >= since));
     let weight = |band: &Band| {
         let active = band.to.is_none_or(|to| to >= since);
         let hits = super::faults::targets(recording, band).iter().any(|lane| lanes.contains(lane));
         let destroys = recording.event(band.event).detail.contains("\"loses\":");
         // A program loses its memory for good, and a test may notice that much later.
-        let restarts = recording.about.protocol == "program" && ends_processes(&band.kind);
+        let restarts = ends_processes(&band.kind);
         2 * u8::from(active) + 2 * u8::from(hits) + u8::from(destroys) + 3 * u8::from(restarts)
     };
     bands.compact_sort_by_key(|band| std::cmp::Reverse((weight(band), band.event)));
-    if recording.about.protocol == "program" {
-        // A series of restarts would otherwise displace the only pause.
-        let is_first = |band: &&Band| {
-            let alike = bands.iter().find(|other| other.kind == band.kind && other.on == band.on);
-            alike.is_some_and(|first| first.event == band.event)
-        };
-        let (distinct, repeated): (Vec<_>, Vec<_>) = bands.iter().copied().partition(is_first);
-        bands = [distinct, repeated].concat();
-    }
-    bands.truncate(FAULTS);
-    bands
+    // A series of restarts would otherwise displace the only pause.
+    let is_first = |band: &&Band| {
+        let alike = bands.iter().find(|other| other.kind == band.kind && other.on == band.on);
+        alike.is_some_and(|first| first.event == band.event)
+    };
+    let (distinct, repeated): (Vec<_>, Vec<_>) = bands.iter().copied().partition(is_first);
+    [distinct, repeated].concat()
 }
 
-fn add_fault(failure: &Failure<'_>, band: &Band, chosen: &mut Chosen) {
-    let recording = failure.recording;
-    add(chosen, band.event, Reason::Fault);
-    // A fault that waits for a number of effects stops its node in a later event.
-    let stops = |lane: &LaneAt| {
-        let next = recording.down.iter().find(|down| down.lane == *lane && down.event >= band.event)?;
+/// The crashes and pauses of a fault. One that waits for a number of effects stops its node in a
+/// later event.
+pub(super) fn stops<'a>(failure: &Failure<'a>, band: &Band) -> Vec<&'a Down> {
+    let stop = |lane: &LaneAt| {
+        let next = failure.recording.down.iter().find(|down| down.lane == *lane && down.event >= band.event)?;
         let waits = band.what.contains("after-effects = ") && failure.kind(next.event) != "fault";
         (next.event == band.event || waits && next.event <= failure.shown).then_some(next)
     };
-    for (nth, down) in band.on.iter().filter_map(stops).enumerate() {
+    band.on.iter().filter_map(stop).collect()
+}
+
+pub(super) fn add_fault(failure: &Failure<'_>, band: &Band, chosen: &mut Chosen) {
+    let recording = failure.recording;
+    add(chosen, band.event, Reason::Fault);
+    for (nth, down) in stops(failure, band).into_iter().enumerate() {
         add(chosen, down.event, Reason::Fault);
         // If a whole cluster stops, one node stands for all. Services differ, and have names.
         let is_replica = failure.name(down.lane).strip_prefix('n').is_some_and(|rest| rest.parse::<u32>().is_ok());

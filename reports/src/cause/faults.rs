@@ -3,6 +3,7 @@
 use shaketable_sim::faults::{FAULTS, FaultType};
 use shaketable_sim::param::Args;
 use shaketable_sim::protocol::internal::HOSTED_FAULTS;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
 use super::rounded;
@@ -113,4 +114,54 @@ pub(crate) fn targets(recording: &Recording, band: &Band) -> Vec<LaneAt> {
     let is_named = |lane: &LaneAt| named.split('"').any(|name| name == recording.lane(*lane).name);
     let targets: Vec<LaneAt> = band.on.iter().copied().filter(is_named).collect();
     if targets.is_empty() { band.on.clone() } else { targets }
+}
+
+/// The faults that change a disk while its node runs.
+pub(super) const DISK: [&str; 5] = ["rot", "misdirect", "rollback", "ignore-sync", "fail-sync"];
+
+/// Returns the links on which a fault drops or holds messages, sorted, as pairs of sender and
+/// receiver. `None` if it is another kind of fault.
+pub(crate) fn cut_links(recording: &Recording, band: &Band) -> Option<Vec<(LaneAt, LaneAt)>> {
+    let entries = entries(&band.what)?;
+    let value = |key: &str| entries.iter().find(|(other, _)| *other == key).map(|(_, value)| *value);
+    let lanes = |names: &str| {
+        let is_named = |lane: &LaneAt| names.split('"').any(|name| name == recording.lane(*lane).name);
+        Vec::from_iter((0..recording.lanes.len() as u32).map(LaneAt).filter(is_named))
+    };
+    let mut links = Vec::new();
+    let mut cut = |from: &[LaneAt], to: &[LaneAt]| {
+        links.extend(from.iter().flat_map(|from| to.iter().map(|to| (*from, *to))).filter(|(from, to)| from != to));
+    };
+    match band.kind.as_str() {
+        "cut" | "hold" => {
+            let (from, to) = (lanes(value("from")?), lanes(value("to")?));
+            cut(&from, &to);
+            if value("both") == Some("true") {
+                cut(&to, &from);
+            }
+        }
+        "isolate" => {
+            let (nodes, direction) = (lanes(value("node")?), value("direction"));
+            let others = Vec::from_iter(band.on.iter().copied().filter(|lane| !nodes.contains(lane)));
+            if direction != Some("\"in\"") {
+                cut(&nodes, &others);
+            }
+            if direction != Some("\"out\"") {
+                cut(&others, &nodes);
+            }
+        }
+        "partition" => {
+            let groups: Vec<serde_json::Value> = serde_json::from_str(value("groups")?).ok()?;
+            let groups = Vec::from_iter(groups.iter().map(|group| lanes(&group.to_string())));
+            // Groups may overlap, and then their common nodes reach both.
+            for from in &band.on {
+                let is_apart = |to: &&LaneAt| !groups.iter().any(|group| group.contains(from) && group.contains(to));
+                cut(&[*from], &Vec::from_iter(band.on.iter().filter(is_apart).copied()));
+            }
+        }
+        _ => return None,
+    }
+    links.compact_sort();
+    links.dedup();
+    Some(links)
 }

@@ -2,7 +2,10 @@
 //!
 //! The page and the terminal both draw an [`Explanation`]. Nothing here knows a protocol's logic.
 //!
-//! - [`decisive`] finds the events that are always shown, each with its reason.
+//! - [`dispute`] finds the subject of the violation, and its changes in each [`column`].
+//! - [`selection`] numbers the [`decisive`] events, each with its reason: those that the violation
+//!   names, the [`history`] of its subject, and the faults on which they [depend](dependence).
+//! - [`figure`] draws that history in a few [`frames`]; [`narration`] describes its changes.
 //! - [`acknowledgement`] finds a response that has vouched for a lost write.
 //! - [`ranking`] fills the remaining rows with the events that are causally closest to these
 //!   and carry the most [`information`]; [`logs`] ranks the output of programs.
@@ -12,15 +15,23 @@
 //! - [`summary`], [`faults`] and [`lanes`] name the anomaly, the faults and the nodes.
 
 mod acknowledgement;
+mod column;
 pub(crate) mod contents;
 mod decisive;
+mod dependence;
+mod dispute;
 pub(crate) mod faults;
+pub(crate) mod figure;
+mod frames;
+mod history;
 mod information;
 pub(crate) mod lanes;
 mod logs;
+mod narration;
 mod ranking;
 mod requests;
 mod rows;
+mod selection;
 mod senders;
 mod shorten;
 mod steps;
@@ -34,11 +45,14 @@ use serde_json::{Value, json};
 use shaketable_sim::protocol::internal::Availability;
 use shaketable_sim::time::{Instant, Span};
 
-use crate::recording::{Event, LaneAt, Omitted, Operation, Origin, Place, Recording, Violation};
+use crate::recording::data::ClusterData;
+use crate::recording::{Band, Down, Event, LaneAt, Omitted, Operation, Origin, Place, Recording, Violation};
 use crate::traffic::Traffic;
 use crate::traffic::suspects::{self, Suspect};
 use acknowledgement::EarlyAcknowledgement;
 use decisive::Reason;
+use dispute::Dispute;
+use figure::Figure;
 pub(crate) use lanes::Lifeline;
 pub(crate) use requests::Request;
 pub use requests::suspects_json;
@@ -73,6 +87,12 @@ pub struct Annotations {
     /// The events whose details the reader dropped.
     pub(crate) omitted: Omitted,
     pub(crate) traffic: Traffic,
+    pub(crate) data: ClusterData,
+    /// For each sync that releases messages, the event whose handler sent each of them.
+    pub(crate) senders: BTreeMap<Place, Vec<Place>>,
+    /// The command that shrinks the run, if it is long.
+    #[doc(hidden)]
+    pub shrink: Option<String>,
     pub(crate) availability: Option<Availability>,
     /// Whether the run has passed although no client observed a timely recovery.
     #[doc(hidden)]
@@ -111,6 +131,7 @@ impl Annotations {
 /// A violation with the events that led to it.
 pub(crate) struct Explanation {
     pub(crate) summary: Summary,
+    pub(crate) figure: Option<Figure>,
     /// The nodes and clients that the rows mention, in order.
     pub(crate) lanes: Vec<LaneAt>,
     pub(crate) rows: Vec<Row>,
@@ -183,11 +204,14 @@ struct Failure<'a> {
     traffic: &'a Traffic,
     suspects: Vec<Suspect<'a>>,
     acknowledgement: Option<EarlyAcknowledgement>,
+    data: &'a ClusterData,
+    senders: &'a BTreeMap<Place, Vec<Place>>,
+    dispute: Option<Dispute<'a>>,
 }
 
 impl<'a> Failure<'a> {
     fn new(recording: &'a Recording, annotations: &'a Annotations) -> Option<Failure<'a>> {
-        let Annotations { traffic, ineffective_faults, .. } = annotations;
+        let Annotations { traffic, ineffective_faults, data, senders, .. } = annotations;
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
         let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
@@ -208,8 +232,12 @@ impl<'a> Failure<'a> {
             traffic,
             suspects,
             acknowledgement: None,
+            data,
+            senders,
+            dispute: None,
         };
         failure.acknowledgement = acknowledgement::find(&failure);
+        failure.dispute = Dispute::find(&failure);
         Some(failure)
     }
 
@@ -228,13 +256,32 @@ impl<'a> Failure<'a> {
 
     /// The events that are always shown.
     fn decisive(&self) -> BTreeMap<Place, Vec<Reason>> {
-        let mut chosen = decisive::find(self);
+        let mut chosen = selection::find(self);
         requests::choose(self, &mut chosen);
         chosen
     }
 
     fn kind(&self, place: Place) -> &'a str {
         self.recording.kinds.word(self.recording.event(place).kind)
+    }
+
+    fn lane(&self, place: Place) -> LaneAt {
+        self.recording.event(place).lane
+    }
+
+    /// The event in which a node starts again after it has stopped.
+    fn restart(&self, down: &Down) -> Option<Place> {
+        let events = &self.recording.events;
+        let begin = events.partition_point(|event| Some(event.at) < down.to).max(down.event.0 as usize + 1);
+        let at_end = (begin as u32..events.len() as u32)
+            .map(Place)
+            .take_while(|it| Some(self.recording.event(*it).at) == down.to);
+        at_end.into_iter().find(|place| self.lane(*place) == down.lane && self.kind(*place) == "boot")
+    }
+
+    /// The event in which a fault takes effect. One that waits for a node's effects does so later.
+    fn impact(&self, band: &Band) -> Place {
+        decisive::stops(self, band).first().map_or(band.event, |down| down.event)
     }
 
     /// An event as a line of the trace, for display.
@@ -318,7 +365,8 @@ pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Optio
     for row in &mut rows {
         row.lifelines = lanes.iter().map(|lane| lanes::lifeline(&failure, *lane, row.event)).collect();
     }
-    Some(Explanation { summary: summary::summarize(&failure, annotations, &rows), lanes, rows })
+    let (summary, figure) = (summary::summarize(&failure, annotations, &rows), figure::figure(&failure, annotations));
+    Some(Explanation { summary, figure, lanes, rows })
 }
 
 /// A time, rounded down to milliseconds unless it is less than one.

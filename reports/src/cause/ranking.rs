@@ -84,8 +84,10 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
     let mut candidates = candidates(failure, &chosen, &information, &closeness);
     chosen.keys().for_each(|place| discount(&mut candidates, &Candidate::new(failure, *place, 0)));
     let numbered = chosen.values().filter(|reasons| !reasons.is_empty()).count();
-    let mut steps = STEPS.saturating_sub(numbered).clamp(RANKED_STEPS.0, RANKED_STEPS.1);
-    let mut spare = true; // One more number, for something that happens only once.
+    // With a subject, its history has all the numbers.
+    let numbers = failure.dispute.is_none();
+    let mut steps = usize::from(numbers) * STEPS.saturating_sub(numbered).clamp(RANKED_STEPS.0, RANKED_STEPS.1);
+    let mut spare = numbers; // One more number, for something that happens only once.
     let (mut replication, mut context) = (0, Vec::new());
     // Even a slice that is full of decisive events gets its best ranked ones.
     for _ in 0..ROWS.saturating_sub(chosen.len()).max(RANKED_STEPS.0) {
@@ -109,7 +111,7 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
         }
     }
     let rows = chosen.len().max(ROWS);
-    for (message, sender) in senders::find(failure, &chosen) {
+    for (message, sender) in if numbers { senders::find(failure, &chosen) } else { Vec::new() } {
         chosen.entry(sender).or_default().push(Reason::Sent(message));
         context.retain(|place| *place != message);
     }

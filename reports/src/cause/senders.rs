@@ -3,7 +3,7 @@
 
 use super::contents::body;
 use super::decisive::{Chosen, Reason, quorum};
-use super::{Failure, writes};
+use super::{Failure, effects, writes};
 use crate::recording::{LaneKind, Place};
 
 /// Returns each offending message with the event that sent it.
@@ -29,6 +29,18 @@ pub(super) fn find(failure: &Failure<'_>, chosen: &Chosen) -> Vec<(Place, Place)
     messages.into_iter().filter_map(|message| Some((message, sender(failure, message)?))).collect()
 }
 
+/// Returns the messages on which these events act, each with the event that sent it.
+pub(super) fn of_events(failure: &Failure<'_>, events: &[Place]) -> impl Iterator<Item = (Place, Place)> {
+    let (last, earlier) = events.split_at(events.len().min(1));
+    let messages = [last, &quorum(failure), earlier].concat();
+    messages.into_iter().filter_map(|message| Some((message, sender(failure, message)?)))
+}
+
+/// Returns the events whose handlers sent the messages of an event. They precede a sync.
+pub(super) fn handlers(failure: &Failure<'_>, sent: Place) -> impl Iterator<Item = Place> {
+    failure.senders.get(&sent).into_iter().flatten().copied().chain([sent])
+}
+
 /// Returns whether the violation cites a number that is in this message, but not in the last one.
 fn is_cited(failure: &Failure<'_>, message: Place) -> bool {
     fn numbers(text: &str) -> impl Iterator<Item = &str> {
@@ -46,6 +58,17 @@ fn sender(failure: &Failure<'_>, message: Place) -> Option<Place> {
         return None;
     }
     let sent = failure.sender(message)?;
-    let decided = recording.event(sent).cause.filter(|_| failure.kind(sent) == "synced").unwrap_or(sent);
+    // An older trace tells only which event began the sync.
+    let began_sync = || recording.event(sent).cause.filter(|_| failure.kind(sent) == "synced");
+    let decided = releaser(failure, sent, message).or_else(began_sync).unwrap_or(sent);
     (recording.lane(recording.event(decided).lane).kind == LaneKind::Node).then_some(decided)
+}
+
+/// Returns the handler of a message that a sync has released.
+fn releaser(failure: &Failure<'_>, sync: Place, message: Place) -> Option<Place> {
+    let (recording, handlers) = (failure.recording, failure.senders.get(&sync)?);
+    let [sent, received] = [sync, message].map(|place| recording.line(recording.event(place)));
+    let mut sends = effects(&sent).iter().filter(|effect| effect.get("send").is_some());
+    let index = sends.position(|send| send["send"] == received["node"] && send["body"] == received["body"])?;
+    handlers.get(index).copied()
 }

@@ -2,7 +2,7 @@
 
 use super::contents::{body, cut, record};
 use super::decisive::{Chosen, Reason, unsynced};
-use super::{Annotations, Failure, Mark, Row, effects, faults, lanes, rounded, rows};
+use super::{Annotations, Failure, Mark, Row, effects, faults, lanes, narration, rounded, rows};
 use crate::recording::{Fate, LaneAt, Operation, Part, Place, Stop};
 
 /// Maximum length of a description that repeats a row, in characters.
@@ -28,12 +28,16 @@ impl<'a> Steps<'a> {
     /// The number and the explanation of a row, if it is decisive.
     pub(super) fn of(&self, row: &Row) -> Option<(usize, String)> {
         let reasons = self.slice.get(&row.event).filter(|reasons| !reasons.is_empty())?;
-        let mut sentences: Vec<String> = reasons.iter().filter_map(|reason| self.why(*reason, row)).collect();
+        // The change of the data comes first.
+        let changes = reasons.contains(&Reason::Changed);
+        let others = reasons.iter().filter(|reason| **reason != Reason::Changed);
+        let told = changes.then_some(&Reason::Changed).into_iter().chain(others);
+        let mut sentences: Vec<String> = told.filter_map(|reason| self.why(*reason, row)).collect();
         // These reasons say what an event means, but not what happened in it.
         let is_abstract =
             |reason: &Reason| matches!(reason, Reason::Violation | Reason::Conflict | Reason::Ranked | Reason::Sent(_));
         let violates = reasons.contains(&Reason::Violation);
-        if reasons.iter().all(is_abstract) || violates && reasons.contains(&Reason::Elected) {
+        if reasons.iter().all(is_abstract) || violates && !changes && reasons.contains(&Reason::Elected) {
             sentences.insert(0, self.action(row, if violates { 2 * BRIEF } else { BRIEF }));
         }
         if violates {
@@ -57,11 +61,17 @@ impl<'a> Steps<'a> {
             Reason::Conflict => {
                 let conflicts = self.annotations.conflicts.iter().filter(|(number, _)| *number == event.number);
                 let what: Vec<&str> = conflicts.map(|(_, what)| what.as_str()).collect();
-                let what = if what.is_empty() { String::new() } else { format!(": {node} {}", what.join(" and ")) };
+                let is_told = self.slice[&row.event].contains(&Reason::Changed);
+                let what =
+                    if what.is_empty() || is_told { String::new() } else { format!(": {node} {}", what.join(" and ")) };
                 format!("The violation conflicts with this event{what}")
             }
             Reason::Returned(index) => self.returned(failure.operations[index], row),
             Reason::Served(index) => self.served(failure.operations[index], row.event),
+            Reason::Changed => {
+                let changes = Vec::from_iter(failure.dispute.as_ref()?.changes_of(row.event));
+                format!("{}{}", narration::event(failure, &changes)?, self.occasion(row))
+            }
             Reason::Fault => self.fault(row),
             Reason::Sent(message) => self.sent(node, message),
             Reason::LostWrite(crash) => self.lost_write(row.event, crash),
@@ -86,9 +96,22 @@ impl<'a> Steps<'a> {
             Reason::Elected if row.event == failure.shown => return None,
             Reason::Elected => {
                 let epoch = failure.state(event.lane, "epoch", row.event).filter(|epoch| *epoch != "0");
-                format!("{node} becomes leader{}", epoch.map(|epoch| format!(" of epoch {epoch}")).unwrap_or_default())
+                let word = failure.data.epoch_name();
+                format!("{node} becomes leader{}", epoch.map(|epoch| format!(" of {word} {epoch}")).unwrap_or_default())
             }
         })
+    }
+
+    /// The message or command on which a node changes its data.
+    fn occasion(&self, row: &Row) -> String {
+        let line = self.failure.line(row.event);
+        let (message, contents) = (line["msg"].as_str().unwrap_or_default(), body(&line, BRIEF / 2));
+        let message = if contents.is_empty() { message.to_owned() } else { format!("{message} ({contents})") };
+        match (self.failure.kind(row.event), row.from) {
+            ("message", Some(from)) => format!(", on {message} from {}", self.failure.name(from)),
+            ("command", _) => format!(", on the command {}", line["command"].as_str().unwrap_or_default()),
+            _ => String::new(),
+        }
     }
 
     /// The event and its effects. Messages that it sends are omitted if they only pass on a write.
@@ -213,17 +236,16 @@ impl<'a> Steps<'a> {
         let newer = lanes::successor(failure, lane, place);
         let node = failure.name(lane);
         if let Some(((old, new), other)) = newer.and_then(|other| Some((epoch(lane).zip(epoch(other))?, other))) {
-            return format!(
-                ". {node} still acts as leader of epoch {old}, but {} leads epoch {new}",
-                failure.name(other)
-            );
+            let (word, other) = (failure.data.epoch_name(), failure.name(other));
+            return format!(". {node} still acts as leader of {word} {old}, but {other} leads {word} {new}");
         }
         let Some(role) = failure.state(lane, "role", place).filter(|role| *role != "peer") else {
             return String::new();
         };
         // A program reports only its role and epoch.
         let shown = if failure.recording.about.protocol == "program" { usize::from(epoch(lane) > Some(0)) } else { 4 };
-        let field = |name: &&str| Some(format!(", {name} {}", failure.state(lane, name, place)?));
+        let field =
+            |name: &&str| Some(format!(", {} {}", failure.data.field_name(name), failure.state(lane, name, place)?));
         let state: String = ["epoch", "commit", "applied", "last"].iter().take(shown).filter_map(field).collect();
         format!(". {node} is {role}{state}")
     }

@@ -10,7 +10,7 @@ use crate::recording::{Fate, Operation, Part, Recording};
 const MAX_RESULT: usize = 48;
 
 pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<Value> {
-    let Explanation { summary, lanes, rows } = explain(recording, annotations)?;
+    let Explanation { summary, figure, lanes, rows } = explain(recording, annotations)?;
     let operation = |operation: &Operation| {
         let unanswered = if operation.fate == Fate::Failed { "failed" } else { "unknown" };
         json!({
@@ -31,6 +31,8 @@ pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<
         "otherFaults": summary.other_faults,
         "hasMinimalFaults": summary.has_minimal_faults,
         "advice": annotations.advice,
+        "shrink": annotations.shrink,
+        "figure": figure,
         "requests": summary.requests.iter().map(Request::json).collect::<Vec<_>>(),
         "notation": summary.notation,
         "lanes": lanes.iter().map(|lane| lane.0).collect::<Vec<_>>(),

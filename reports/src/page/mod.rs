@@ -7,6 +7,7 @@
 mod assets;
 mod cause;
 mod columns;
+mod data;
 mod log;
 mod run;
 #[cfg(test)]
@@ -135,15 +136,21 @@ fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<
     let logs: Vec<Log> = runs.iter().zip(annotations).map(|(run, of)| Log::new(run.recording, of)).collect();
     let annotations = &annotations[..runs.len()];
     let has_traffic = annotations.iter().any(|of| !of.traffic.connections.is_empty());
-    if has_traffic || !logs.iter().all(Log::is_empty) {
-        data.push(',');
-        data.push_str(&Columns::default().packed(&logs));
-    }
-    if has_traffic {
+    let has_data = annotations.iter().any(|of| !of.data.edits.is_empty());
+    let block = |header: &dyn Fn(usize, &mut Columns) -> Value| {
         let mut columns = Columns::default();
-        let headers: Vec<Value> = annotations.iter().map(|of| traffic::traffic(&of.traffic, &mut columns)).collect();
-        data.push(',');
-        data.push_str(&columns.packed(&headers));
+        let headers: Vec<Value> = (0..runs.len()).map(|run| header(run, &mut columns)).collect();
+        format!(",{}", columns.packed(&headers))
+    };
+    // The viewer identifies the blocks by their order.
+    if has_data || has_traffic || !logs.iter().all(Log::is_empty) {
+        data += &format!(",{}", Columns::default().packed(&logs));
+    }
+    if has_data || has_traffic {
+        data += &block(&|run, columns| traffic::traffic(&annotations[run].traffic, columns));
+    }
+    if has_data {
+        data += &block(&|run, columns| data::data(runs[run].recording, &annotations[run].data, columns));
     }
     assets::inlined(&title, &data)
 }

@@ -8,6 +8,9 @@ use super::{Property, Shown};
 use crate::cause::{Annotations, faults, lanes};
 use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Part, Place, Recording, Stop};
 
+/// The most cut links on a page. The faults before those have only their description.
+const MAX_LINKS: usize = 100_000;
+
 /// A run in the header of a page.
 #[derive(Serialize)]
 pub(super) struct RunHeader<'a> {
@@ -52,6 +55,7 @@ pub(super) fn run<'a>(
         "labels": recording.labels.words(),
         "details": texts,
         "fields": recording.fields.words(),
+        "epochName": annotations.data.epoch_name(),
         "values": recording.values.words(),
         "faults": faults(recording),
         "down": down(recording),
@@ -85,7 +89,10 @@ fn violation(recording: &Recording) -> Option<Value> {
 }
 
 fn faults(recording: &Recording) -> Vec<Value> {
+    let mut room = MAX_LINKS;
     let fault = |band: &crate::recording::Band| {
+        let links = faults::cut_links(recording, band).filter(|_| room > 0).unwrap_or_default();
+        room = room.saturating_sub(links.len());
         json!({
             "kind": band.kind,
             "what": faults::label(&band.kind, &band.what),
@@ -93,9 +100,12 @@ fn faults(recording: &Recording) -> Vec<Value> {
             "to": band.to.map(|to| to.as_nanos()),
             "lanes": faults::targets(recording, band).iter().map(|lane| lane.0).collect::<Vec<_>>(),
             "event": band.event.0,
+            "links": Vec::from_iter(links.into_iter().flat_map(|(from, to)| [from.0, to.0])),
         })
     };
-    recording.faults.iter().map(fault).collect()
+    let mut faults: Vec<Value> = recording.faults.iter().rev().map(fault).collect();
+    faults.reverse();
+    faults
 }
 
 fn down(recording: &Recording) -> Vec<Value> {

@@ -11,6 +11,7 @@
 //! - which events are routine.
 
 mod commands;
+pub(crate) mod data;
 mod lane_order;
 mod names;
 mod origin;

@@ -25,7 +25,8 @@ use crate::traffic::{Moment, Tap};
 const VERSION: u64 = 1;
 
 /// Fields of a line that an [`Event`] stores outside of its details.
-const TOLD: [&str; 11] = ["t", "id", "cause", "kind", "node", "from", "client", "msg", "now", "details", "routine"];
+const TOLD: [&str; 13] =
+    ["t", "id", "cause", "kind", "node", "from", "client", "msg", "now", "details", "routine", "data", "senders"];
 
 /// Why a line does not belong to a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -201,6 +202,9 @@ impl Reader {
         }
         if self.depth >= Depth::States {
             self.state(line, lane, place);
+        }
+        if self.depth == Depth::All {
+            self.data(line, place);
         }
         self.lasting(line, kind, lane, at, place);
         if self.depth == Depth::All && operation.is_some() {

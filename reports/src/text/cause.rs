@@ -1,5 +1,6 @@
 //! The causal slice of a violation for a terminal: the rows and steps that its page opens on.
 
+use super::columns::wrap_words;
 use super::spacetime::{arrow, put, stacked_heading};
 use super::{Style, Tint, counted, visible, width};
 use crate::cause::{self, Annotations, Explanation, Lifeline, Mark, Request, Row, Weight, contents, lanes};
@@ -21,24 +22,25 @@ const CONTEXT_LINES: usize = 2;
 /// Draws the causal slice of a run's violation within `columns` columns, and explains its decisive
 /// events. Empty if there is no violation.
 pub fn causal_slice(recording: &Recording, annotations: &Annotations, columns: usize, style: Style) -> String {
-    let Some(Explanation { summary, lanes, rows }) = cause::explain(recording, annotations) else {
+    let Some(Explanation { summary, figure, lanes, rows }) = cause::explain(recording, annotations) else {
         return String::new();
     };
     let lines = |row: &Row, room: usize| {
         let all = [&row.text].into_iter().chain(&row.effects).cloned().collect::<Vec<_>>().join("; ");
         clipped(&all, room, if row.step.is_none() { CONTEXT_LINES } else { usize::MAX })
     };
-    let mut text = draw(recording, &lanes, &rows, (columns, style), &lines);
+    let mut text = figure.map(|figure| super::figure::figure(&figure, columns, style) + "\n").unwrap_or_default();
+    text += &draw(recording, &lanes, &rows, (columns, style), &lines);
     let values = match (&summary.expected, &summary.actual) {
         (Some(expected), Some(actual)) => format!(": expected {expected}, got {actual}"),
         _ => String::new(),
     };
     text += &format!(
         "\n{}\n",
-        style.paint(Tint::Bad, &wrap(&format!("✗ {}{values}", summary.anomaly), columns).join("\n"))
+        style.paint(Tint::Bad, &wrap_words(&format!("✗ {}{values}", summary.anomaly), columns).join("\n"))
     );
     let mut item = |head: &str, body: &str| {
-        let lines = wrap(body, columns.saturating_sub(width(head)).max(TEXT.1));
+        let lines = wrap_words(body, columns.saturating_sub(width(head)).max(TEXT.1));
         text += &format!("{head}{}\n", lines.join(&format!("\n{}", " ".repeat(width(head)))));
     };
     rows.iter().filter_map(|row| row.step.as_ref()).for_each(|(number, why)| item(&format!("{number:>3}. "), why));
@@ -124,7 +126,7 @@ fn draw(
 
 /// Wraps a text, and cuts it after at most this many lines.
 fn clipped(text: &str, room: usize, most: usize) -> Vec<String> {
-    let mut lines = wrap(text, room);
+    let mut lines = wrap_words(text, room);
     if lines.len() > most {
         let rest = lines.split_off(most - 1).join(" ");
         lines.push(contents::cut(&rest, room));
@@ -175,19 +177,4 @@ impl Diagram<'_> {
         }
         cells.into_iter().collect()
     }
-}
-
-/// Breaks a text into lines of at most `room` columns. A word that is longer is broken too.
-fn wrap(text: &str, room: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in visible(text).split_whitespace() {
-        for piece in word.chars().collect::<Vec<_>>().chunks(room.max(1)).map(String::from_iter) {
-            match lines.last_mut() {
-                Some(line) if line.is_empty() => *line = piece,
-                Some(line) if width(line) + 1 + width(&piece) <= room => *line += &format!(" {piece}"),
-                _ => lines.push(piece),
-            }
-        }
-    }
-    lines
 }

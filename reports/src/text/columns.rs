@@ -86,6 +86,21 @@ impl Fragment for Word<'_> {
     }
 }
 
+/// Breaks a text into lines of at most `room` columns. A word that is longer is broken too.
+pub(super) fn wrap_words(text: &str, room: usize) -> Vec<String> {
+    let mut lines = vec![String::new()];
+    for word in super::visible(text).split_whitespace() {
+        for piece in word.chars().collect::<Vec<_>>().chunks(room.max(1)).map(String::from_iter) {
+            match lines.last_mut() {
+                Some(line) if line.is_empty() => *line = piece,
+                Some(line) if width(line) + 1 + width(&piece) <= room => *line += &format!(" {piece}"),
+                _ => lines.push(piece),
+            }
+        }
+    }
+    lines
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,7 +9,7 @@
 //! - [`columns`]: width, padding, cutting and wrapping.
 //! - [`report_block`]: a title with labelled lines below it.
 //! - [`event_text`]: an event in words.
-//! - [`cause`], [`lanes`], [`spacetime`], [`states`], [`blame_plot`]: drawings.
+//! - [`cause`], [`figure`], [`lanes`], [`spacetime`], [`states`], [`blame_plot`]: drawings.
 
 pub(crate) mod blame;
 mod blame_plot;
@@ -22,6 +22,7 @@ pub mod columns;
 pub(crate) mod event_text;
 pub(crate) mod evidence;
 pub(crate) mod failure;
+mod figure;
 mod first_screen;
 pub(crate) mod hunt;
 pub(crate) mod lanes;

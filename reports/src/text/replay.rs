@@ -2,6 +2,7 @@
 
 use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
+use shaketable_sim::view::Subject;
 
 use super::cause::key_events;
 use super::lanes::{Bar, Lanes, lanes};
@@ -59,18 +60,33 @@ pub fn brief_replay(
     let (failure, details) = violation.story.split_at(violation.story.len().min(1));
     head.lines("failure", failure);
     let key = explanation.rows.iter().filter(|row| row.weight >= Weight::Key).max_by_key(|row| row.weight);
+    // A figure shows the events that the violation names, but not why one of them is wrong.
+    let key = key.filter(|key| explanation.figure.is_none() || key.weight > Weight::Key);
     if let Some(Row { weight, step: Some((number, why)), .. }) = key {
         head.line(
             if *weight == Weight::Cause { "cause" } else { "key event" },
             &format!("step {number}: {}", visible(why)),
         );
     }
-    head.lines("details", details);
+    let title = explanation.figure.iter().map(|figure| &figure.title).find(|title| !title.is_empty());
+    title.iter().for_each(|title| head.line("disputed", &visible(title)));
+    let is_repeated = |line: &String| title.is_some() && Subject::in_story(std::slice::from_ref(line)).is_some();
+    head.lines("details", &Vec::from_iter(details.iter().filter(|line| !is_repeated(line)).cloned()));
+    let figure = explanation.figure.as_ref().map(|figure| super::figure::figure(figure, columns, style) + "\n");
     let (head, summary) = (head.text(), RunSummary::new(Some(recording), annotations.availability.clone()));
-    let more = style.paint(Tint::Faint, "`--full` shows all steps, the faults, and the state of each node");
-    let rest = format!("{more}\n\n{}", report(replayed, None, summary.rows(BRIEF_TIMELINE), false, style));
-    let height = HEIGHT.saturating_sub(head.lines().count() + rest.lines().count() + 1).max(MIN_DIAGRAM);
-    Some(format!("{head}\n{}{rest}", key_events(recording, explanation, height, (columns, style))))
+    let mut more = style.paint(Tint::Faint, "`--full` shows all steps, the faults, and the state of each node");
+    more.extend(annotations.shrink.iter().map(|command| format!("\nfor a shorter run: {command}")));
+    // A figure takes the room of the run's summary, and of the diagram if it needs to.
+    let summary = if figure.is_some() { Vec::new() } else { summary.rows(BRIEF_TIMELINE) };
+    let rest = format!("{more}\n\n{}", report(replayed, None, summary, false, style));
+    let head = format!("{head}\n{}", figure.as_deref().unwrap_or_default());
+    let height = HEIGHT.saturating_sub(head.lines().count() + rest.lines().count());
+    let diagram = match figure {
+        Some(_) if height < MIN_DIAGRAM / 3 => String::new(),
+        Some(_) => key_events(recording, explanation, height, (columns, style)),
+        None => key_events(recording, explanation, height.max(MIN_DIAGRAM), (columns, style)),
+    };
+    Some(format!("{head}{diagram}{rest}"))
 }
 
 fn report(

@@ -19,6 +19,11 @@ pub(crate) enum Reproduction {
     Case(String),
 }
 
+/// Returns the command that shrinks one seed of a scenario.
+pub(crate) fn shrinking(scenario: &Path, strategy: Strategy, seed: u64) -> String {
+    command(&format!("shrink {} --seed {seed}{}", Selection::of(scenario).arguments(), strategy.option()))
+}
+
 /// Returns the command that runs one seed of a scenario.
 pub(crate) fn from_seed(scenario: &Path, strategy: Strategy, side: Side, seed: u64) -> String {
     // `replay` runs only the scenario's own protocol; `run` includes the correct one.

@@ -15,7 +15,7 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::trace::json;
 
 use super::trace_writer::{footer, header, trace};
-use crate::execution::reproduce::from_seed;
+use crate::execution::reproduce::{from_seed, shrinking};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Executed, Runner};
 use crate::guard::journal;
@@ -29,6 +29,9 @@ use crate::scenario::{Scenario, Strategy};
 
 /// Maximum length of a line in a trace, in bytes.
 const LONGEST: u64 = 16 << 20;
+
+/// The report of a run with more events than this offers to shrink it.
+const LONG_RUN: usize = 1_000;
 
 /// A run with its trace, and what else is known of it.
 pub(crate) struct TracedRun {
@@ -197,7 +200,11 @@ fn record_lines(
         Side::Own if kept => command(&format!("replay {}", quoted(&scenario.path))),
         _ => from_seed(&scenario.path, scenario.strategy, side, seed.0),
     };
-    TracedRun { annotations: with_bug(annotations, &recording, tables), recording, reproduce, properties }
+    let mut annotations = with_bug(annotations, &recording, tables);
+    let is_shrunk = scenario.recorded.as_ref().is_some_and(|recorded| recorded.shrunk_from.is_some());
+    let may_shrink = side == Side::Own && !is_shrunk && !scenario.protocol.hosted && recording.events.len() > LONG_RUN;
+    annotations.shrink = may_shrink.then(|| shrinking(&scenario.path, scenario.strategy, seed.0));
+    TracedRun { annotations, recording, reproduce, properties }
 }
 
 fn run_lines(subject: Subject<'_>, seed: Seed, lines: Lines<'_>) {

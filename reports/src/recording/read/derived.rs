@@ -53,6 +53,19 @@ impl Reader {
         *before = after;
     }
 
+    /// Records the changes in the data of the node, and the senders of released messages.
+    pub(super) fn data(&mut self, line: &Object<'_>, event: Place) {
+        if let Some(list) = line.get("data") {
+            let mut data = std::mem::take(&mut self.annotations.data);
+            data.read(list, event, &|number| self.place(number));
+            self.annotations.data = data;
+        }
+        if let Some(list) = line.get("senders") {
+            let senders = json::items(list).filter_map(|number| self.place(number.parse().ok()?)).collect();
+            self.annotations.senders.insert(event, senders);
+        }
+    }
+
     pub(super) fn lasting(&mut self, line: &Object<'_>, kind: &str, lane: LaneAt, at: Instant, event: Place) {
         let list = |name: &str| line.get(name).into_iter().flat_map(json::items);
         // A node that acts runs. No line says `resumed` if its pause ended while it was busy.

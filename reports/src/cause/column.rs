@@ -1,0 +1,191 @@
+//! One piece of data on all nodes, such as an index or a key, and its changes over time.
+
+use shaketable_sim::view::Ring;
+
+use super::Failure;
+use crate::recording::data::{Cell, Edit};
+use crate::recording::{LaneAt, Name, Place};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Column {
+    Index {
+        log: Name,
+        index: u64,
+    },
+    Row {
+        table: Name,
+        key: Name,
+    },
+    /// A field of the node's state, together with its epoch.
+    Field(&'static str),
+    /// The node's ring, with the replicas that it assigns to this key.
+    Ring(Name),
+    /// The node's ring, with its members.
+    Members,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Content<'a> {
+    pub(super) epoch: u64,
+    pub(super) version: Option<&'a str>,
+    pub(super) value: &'a str,
+}
+
+/// What a node holds in a column.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum Held<'a> {
+    #[default]
+    Nothing,
+    Snapshot,
+    Value(Content<'a>, Stage),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Stage {
+    Proposed,
+    Stored,
+    Committed,
+}
+
+impl<'a> Held<'a> {
+    pub(super) fn content(self) -> Option<Content<'a>> {
+        if let Held::Value(content, _) = self { Some(content) } else { None }
+    }
+
+    pub(super) fn is_committed(self) -> bool {
+        matches!(self, Held::Value(_, Stage::Committed))
+    }
+
+    pub(super) fn is_proposed(self) -> bool {
+        matches!(self, Held::Value(_, Stage::Proposed))
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Transition<'a> {
+    pub(super) event: Place,
+    pub(super) lane: LaneAt,
+    pub(super) column: Column,
+    pub(super) before: Held<'a>,
+    pub(super) after: Held<'a>,
+}
+
+impl Transition<'_> {
+    /// Returns whether it changes more than the knowledge that a value is committed.
+    pub(super) fn changes_value(&self) -> bool {
+        (self.before.content(), self.before.is_proposed()) != (self.after.content(), self.after.is_proposed())
+    }
+}
+
+/// The part of a node's data that determines a column.
+#[derive(Clone, Copy, Default)]
+struct Source<'a> {
+    value: Option<(Content<'a>, Stage)>,
+    first: u64,
+    commit: u64,
+}
+
+impl Column {
+    /// Returns the changes of the column up to an event, in order.
+    pub(super) fn transitions<'a>(self, failure: &Failure<'a>, until: Place) -> Vec<Transition<'a>> {
+        let recording = failure.recording;
+        let (mut held, mut transitions) = (vec![Held::Nothing; recording.lanes.len()], Vec::new());
+        let mut note = |event: Place, after: Held<'a>| {
+            let lane = recording.event(event).lane;
+            let before = std::mem::replace(&mut held[lane.0 as usize], after);
+            transitions.extend((before != after).then_some(Transition { event, lane, column: self, before, after }));
+        };
+        if let Column::Field(name) = self {
+            field_values(failure, name, until, &mut note);
+            return transitions;
+        }
+        let mut sources = vec![Source::default(); recording.lanes.len()];
+        let events = failure.data.edits.chunk_by(|one, other| one.0 == other.0);
+        for edits in events.take_while(|edits| edits[0].0 <= until) {
+            let source = &mut sources[recording.event(edits[0].0).lane.0 as usize];
+            edits.iter().for_each(|(_, edit)| self.apply(failure, *edit, source));
+            note(edits[0].0, self.held(source));
+        }
+        transitions
+    }
+
+    fn apply<'a>(self, failure: &Failure<'a>, edit: Edit, source: &mut Source<'a>) {
+        let stage = |cell: Cell| match cell {
+            Cell { is_decided: true, .. } => Stage::Committed,
+            Cell { is_proposed: true, .. } => Stage::Proposed,
+            _ => Stage::Stored,
+        };
+        let value = |cell: Option<Cell>| cell.map(|cell| (content(failure, cell), stage(cell)));
+        match (self, edit) {
+            (Column::Index { log, index }, Edit::Bounds { log: edited, first, last, commit }) if log == edited => {
+                *source = Source { value: source.value.filter(|_| (first..=last).contains(&index)), first, commit };
+            }
+            (_, Edit::Entry { log, index, cell }) if self == (Column::Index { log, index }) => {
+                source.value = value(cell);
+            }
+            (_, Edit::Key { table, key, cell }) if self == (Column::Row { table, key }) => source.value = value(cell),
+            (Column::Ring(key), Edit::Ring(number)) => {
+                let ring = &failure.data.rings[number];
+                let value = ring.placements.get(&key).map_or("", |(_, replicas)| replicas);
+                source.value =
+                    Some((Content { epoch: number as u64, version: Some(&ring.ring.version), value }, Stage::Stored));
+            }
+            (Column::Members, Edit::Ring(number)) => {
+                let Ring { version, members, .. } = &failure.data.rings[number].ring;
+                source.value = Some((Content { epoch: 0, version: Some(version), value: members }, Stage::Stored));
+            }
+            _ => {}
+        }
+    }
+
+    fn held<'a>(self, source: &Source<'a>) -> Held<'a> {
+        let index = if let Column::Index { index, .. } = self { Some(index) } else { None };
+        match source.value {
+            Some((content, _)) if index.is_some_and(|index| index <= source.commit) => {
+                Held::Value(content, Stage::Committed)
+            }
+            Some((content, stage)) => Held::Value(content, stage),
+            None if index.is_some_and(|index| index < source.first) => Held::Snapshot,
+            None => Held::Nothing,
+        }
+    }
+
+    /// Returns the name of the column in a sentence: `slot 3`, `k1`, `hint k1`.
+    pub(super) fn name(self, failure: &Failure<'_>) -> String {
+        let word = |name: Name| failure.data.words.word(name);
+        match self {
+            Column::Index { log, index } => format!("{} {index}", word(log)),
+            Column::Row { table, key } if word(table) == "key" => word(key).to_owned(),
+            Column::Row { table, key } => format!("{} {}", word(table), word(key)),
+            Column::Field(name) => name.to_owned(),
+            Column::Ring(_) | Column::Members => "ring".to_owned(),
+        }
+    }
+}
+
+pub(super) fn content<'a>(failure: &Failure<'a>, cell: Cell) -> Content<'a> {
+    let words = &failure.data.words;
+    Content { epoch: cell.epoch, version: cell.version.map(|name| words.word(name)), value: words.word(cell.value) }
+}
+
+/// Passes on the value of a field after each event that changes the state of a node.
+fn field_values<'a>(failure: &Failure<'a>, name: &str, until: Place, note: &mut dyn FnMut(Place, Held<'a>)) {
+    let recording = failure.recording;
+    let [field, epoch_field] = [name, "epoch"].map(|name| recording.fields.find(name));
+    let mut states = vec![(0, ""); recording.lanes.len()];
+    let events = recording.changes.chunk_by(|one, other| one.event == other.event);
+    for changes in events.take_while(|changes| changes[0].event <= until) {
+        let (epoch, value) = &mut states[recording.event(changes[0].event).lane.0 as usize];
+        for change in changes {
+            let text = recording.values.word(change.value);
+            if Some(change.field) == field {
+                *value = text;
+            } else if Some(change.field) == epoch_field {
+                *epoch = text.parse().unwrap_or(0);
+            }
+        }
+        let content = Content { epoch: *epoch, version: Some(value), value: "" };
+        let is_absent = matches!(*value, "" | "none");
+        note(changes[0].event, if is_absent { Held::Nothing } else { Held::Value(content, Stage::Stored) });
+    }
+}

@@ -1,0 +1,270 @@
+//! The subject of a violation, and the events that changed it.
+//!
+//! An invariant can name its [`Subject`]. Otherwise it is the key or the log entry of the
+//! violation's operations, or else the data that the violating events changed.
+
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::view::Subject;
+
+use super::Failure;
+use super::column::{Column, Content, Held, Transition, content};
+use super::decisive::reads;
+use crate::recording::data::Edit;
+use crate::recording::{Fate, Name, Operation, Part, Place, Stop};
+
+/// The most log entries of a subject, and the most versions of a key that no operation names.
+const MAX_ENTRIES: usize = 2;
+const MAX_VERSIONS: usize = 2;
+
+/// The history of the disputed data.
+pub(super) struct Dispute<'a> {
+    /// Never empty.
+    pub(super) columns: Vec<Column>,
+    /// In the order of their events.
+    pub(super) changes: Vec<DataChange<'a>>,
+    /// The last event that belongs to the history.
+    pub(super) end: Place,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct DataChange<'a> {
+    pub(super) transition: Transition<'a>,
+    pub(super) kind: ChangeKind,
+    /// The value that is stored, lost or committed.
+    pub(super) content: Content<'a>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum ChangeKind {
+    /// The first node stores this value.
+    Create,
+    Copy,
+    /// A node drops the value, or returns to an older one.
+    Lose,
+    /// The first node commits this value.
+    Commit,
+}
+
+impl<'a> Dispute<'a> {
+    pub(super) fn find(failure: &Failure<'a>) -> Option<Dispute<'a>> {
+        if failure.data.edits.is_empty() || failure.violation.signature.starts_with("liveness/") {
+            return None;
+        }
+        let subject = Subject::in_story(&failure.violation.story);
+        let named = subject.iter().flat_map(|subject| named_columns(failure, subject)).collect();
+        let candidates: [&dyn Fn() -> Vec<Column>; 2] = [&|| of_operations(failure), &|| of_events(failure)];
+        let mut all = std::iter::once(named).chain(candidates.iter().map(|columns| columns()));
+        let (columns, end) = (all.find(|columns: &Vec<Column>| !columns.is_empty())?, end(failure));
+        let mut transitions: Vec<_> = columns.iter().flat_map(|column| column.transitions(failure, end)).collect();
+        transitions.compact_sort_by_key(|transition| transition.event);
+        let disputed = disputed(failure, subject.as_ref(), &transitions);
+        let mut changes = Vec::new();
+        for transition in transitions {
+            classify(failure, transition, &disputed, &mut changes);
+        }
+        Some(Dispute { columns, changes, end })
+    }
+
+    pub(super) fn changes_of(&self, event: Place) -> impl Iterator<Item = &DataChange<'a>> {
+        self.changes.iter().filter(move |change| change.transition.event == event)
+    }
+}
+
+/// If a crash is the violation, only the restart shows what was lost.
+fn end(failure: &Failure<'_>) -> Place {
+    let recording = failure.recording;
+    let crashes = recording.down.iter().filter(|down| down.event == failure.shown && down.why == Stop::Crash);
+    crashes.filter_map(|down| failure.restart(down)).max().unwrap_or(failure.shown)
+}
+
+fn named_columns(failure: &Failure<'_>, subject: &Subject) -> Vec<Column> {
+    match subject {
+        Subject::Index(index) | Subject::Slot(index) => {
+            Vec::from_iter(disputed_log(failure).map(|log| Column::Index { log, index: *index }))
+        }
+        Subject::Key(key) => failure.data.words.find(key).map_or(Vec::new(), |key| rows(failure, key)),
+        Subject::Votes(_) => vec![Column::Field("vote")],
+        Subject::Promises(_) => vec![Column::Field("promised")],
+        _ => Vec::new(),
+    }
+}
+
+/// Of several logs, the one that the violating event or a conflicting one changed, or else the one
+/// that changed last.
+fn disputed_log(failure: &Failure<'_>) -> Option<Name> {
+    let log = |edit: Edit| if let Edit::Bounds { log, .. } | Edit::Entry { log, .. } = edit { Some(log) } else { None };
+    let anchors = failure.violation.against.iter().chain([&failure.shown]).rev();
+    let earlier = failure.data.edits.iter().rev().filter(|(event, _)| *event <= failure.shown).map(|(_, edit)| *edit);
+    let is_boot = |event: &&Place| failure.kind(**event) == "boot";
+    anchors.filter(|event| !is_boot(event)).flat_map(|event| failure.data.edits_of(*event)).chain(earlier).find_map(log)
+}
+
+/// Returns the key's row in each table, and its placement if the nodes have a ring.
+fn rows(failure: &Failure<'_>, key: Name) -> Vec<Column> {
+    let mut columns = Vec::new();
+    for (_, edit) in &failure.data.edits {
+        if let Edit::Key { table, key: edited, .. } = *edit
+            && edited == key
+            && !columns.contains(&Column::Row { table, key })
+        {
+            columns.push(Column::Row { table, key });
+        }
+    }
+    let has_ring = !columns.is_empty() && !failure.data.rings.is_empty();
+    columns.extend(has_ring.then_some(Column::Ring(key)));
+    columns
+}
+
+/// The key of the violation's operations, or the log entries of its latest updates.
+fn of_operations(failure: &Failure<'_>) -> Vec<Column> {
+    let mut operations = failure.operations.clone();
+    operations
+        .compact_sort_by_key(|operation| std::cmp::Reverse((operation.part == Some(Part::Culprit), operation.from)));
+    let words = operations.iter().flat_map(|operation| operation.asked.split([' ', ',']).skip(1).take(1));
+    let mut keys = words.filter_map(|word| failure.data.words.find(word)).map(|key| rows(failure, key));
+    if let Some(columns) = keys.find(|columns| !columns.is_empty()) {
+        return columns;
+    }
+    let mut columns = Vec::new();
+    for operation in operations.iter().filter(|operation| !reads(operation)) {
+        let begin = failure.data.edits.partition_point(|(event, _)| *event < operation.from);
+        for (_, edit) in failure.data.edits[begin..].iter().take_while(|(event, _)| *event <= failure.shown) {
+            if let Edit::Entry { log, index, cell: Some(cell) } = *edit
+                && columns.len() < MAX_ENTRIES
+                && !columns.contains(&Column::Index { log, index })
+                && names(content(failure, cell), operation)
+            {
+                columns.push(Column::Index { log, index });
+            }
+        }
+        // One completed update suffices to rule out a result.
+        if !columns.is_empty() && operation.fate == Fate::Ok {
+            break;
+        }
+    }
+    columns
+}
+
+/// The data that the violating event changed, or else a conflicting one.
+fn of_events(failure: &Failure<'_>) -> Vec<Column> {
+    let shown = Some(failure.shown).filter(|_| !failure.is_at_deadline());
+    let events = shown.into_iter().chain(failure.violation.against.iter().rev().copied());
+    let columns = |edit: Edit| match edit {
+        Edit::Entry { log, index, .. } => Some(vec![Column::Index { log, index }]),
+        Edit::Key { key, .. } => Some(rows(failure, key)),
+        Edit::Ring(_) => Some(vec![Column::Members]),
+        _ => None,
+    };
+    // Below an application, the last entry of the log is rarely the reason for its violation.
+    let mut edits = events.filter(|_| !failure.hosts_groups).flat_map(|event| failure.data.edits_of(event));
+    edits.find_map(columns).unwrap_or_default()
+}
+
+/// Returns whether a cell names an operation by its id.
+fn names(content: Content<'_>, operation: &Operation) -> bool {
+    let texts = content.version.into_iter().chain([content.value]);
+    texts.flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '#')).any(|word| word == operation.id)
+}
+
+/// Returns the values that the violation is about.
+fn disputed<'a>(failure: &Failure<'a>, subject: Option<&Subject>, transitions: &[Transition<'a>]) -> Vec<Content<'a>> {
+    let mut values: Vec<(Column, Content<'a>, Place)> = Vec::new();
+    for transition in transitions.iter().filter(|it| it.before.content() != it.after.content()) {
+        values.extend(transition.after.content().map(|content| (transition.column, content, transition.event)));
+    }
+    let is_written_by = |content: Content<'_>, operation: &Operation| {
+        let written = operation.asked.rsplit(' ').next().filter(|_| !reads(operation));
+        let parts = || content.value.split(['[', ']', ',', '"']);
+        names(content, operation)
+            || [written, operation.answer.as_deref()].iter().any(|it| parts().any(|part| Some(part) == *it))
+    };
+    let is_named = |&(column, content, event): &(Column, Content<'_>, Place)| match (column, subject) {
+        (Column::Index { .. }, _) => true,
+        (Column::Field(_), Some(Subject::Votes(epoch) | Subject::Promises(epoch))) => {
+            content.epoch == *epoch || failure.violation.against.contains(&event)
+        }
+        (Column::Row { .. } | Column::Members, _) => {
+            failure.operations.iter().any(|operation| is_written_by(content, operation))
+                || failure.violation.against.contains(&event)
+        }
+        _ => false,
+    };
+    let mut disputed: Vec<Content<'a>> = values.iter().filter(|value| is_named(value)).map(|value| value.1).collect();
+    let mut add_latest = |column: Column, count: usize| {
+        let mut latest: Vec<Content<'a>> = Vec::new();
+        for (_, content, _) in values.iter().rev().filter(|value| value.0 == column) {
+            if latest.len() < count && !latest.contains(content) {
+                latest.push(*content);
+            }
+        }
+        disputed.append(&mut latest);
+    };
+    let mut columns: Vec<Column> = Vec::new();
+    values.iter().for_each(|value| columns.extend((!columns.contains(&value.0)).then_some(value.0)));
+    for column in columns.into_iter().filter(|column| matches!(column, Column::Row { .. } | Column::Members)) {
+        add_latest(column, if failure.operations.is_empty() { MAX_VERSIONS } else { 0 });
+    }
+    disputed.extend(changed_placement(failure, transitions, &disputed));
+    disputed
+}
+
+/// Returns the last ring that moved the key while the dispute lasted, or that a node lacked then.
+fn changed_placement<'a>(
+    failure: &Failure<'a>,
+    transitions: &[Transition<'a>],
+    disputed: &[Content<'a>],
+) -> Option<Content<'a>> {
+    let is_disputed = |it: &&Transition<'_>| it.after.content().is_some_and(|content| disputed.contains(&content));
+    let begin = transitions.iter().find(is_disputed).map_or(failure.shown, |first| first.event);
+    let rings = || transitions.iter().filter(|transition| matches!(transition.column, Column::Ring(_)));
+    let moves = |it: &&Transition<'a>| {
+        it.before.content().zip(it.after.content()).is_some_and(|(old, new)| old.value != new.value)
+    };
+    let latest = rings().filter(moves).filter_map(|it| it.after.content()).max_by_key(|ring| ring.epoch)?;
+    let is_older = |held: Held<'_>| held.content().is_some_and(|ring| ring.epoch < latest.epoch);
+    let lags = |lane| rings().rfind(|it| it.lane == lane && it.event <= begin).is_some_and(|it| is_older(it.after));
+    rings().any(|transition| lags(transition.lane)).then_some(latest)
+}
+
+fn classify<'a>(
+    failure: &Failure<'a>,
+    transition: Transition<'a>,
+    disputed: &[Content<'a>],
+    changes: &mut Vec<DataChange<'a>>,
+) {
+    let Transition { before, after, column, event, .. } = transition;
+    let [old, new] = [before, after].map(|held| held.content().filter(|content| disputed.contains(content)));
+    let has = |changes: &[DataChange<'a>], kind, content| {
+        changes.iter().any(|it| (it.kind, it.transition.column, it.content) == (kind, column, content))
+    };
+    if transition.changes_value() {
+        // A later version or epoch supersedes an earlier one in the normal course.
+        let is_lost = |old: &Content<'_>| match after {
+            _ if before.is_proposed() => false,
+            Held::Snapshot => false,
+            Held::Nothing => !matches!(column, Column::Field(_)) || failure.kind(event) == "boot",
+            Held::Value(content, _) => content.epoch < old.epoch || failure.kind(event) == "boot",
+        };
+        match (old.filter(is_lost), new) {
+            (Some(content), new) if new.is_none() || failure.kind(event) == "boot" => {
+                changes.push(DataChange { transition, kind: ChangeKind::Lose, content });
+            }
+            (_, Some(content)) => {
+                let kind =
+                    if has(changes, ChangeKind::Create, content) { ChangeKind::Copy } else { ChangeKind::Create };
+                changes.push(DataChange { transition, kind, content });
+            }
+            _ => {}
+        }
+    }
+    // Learners of one decision may hold it under different ballots.
+    let is_known = |content: Content<'_>| {
+        let commits = changes.iter().filter(|it| it.kind == ChangeKind::Commit && it.transition.column == column);
+        commits
+            .into_iter()
+            .any(|it| it.content == content || content.version.is_some() && it.content.value == content.value)
+    };
+    if let Some(content) = new.filter(|new| after.is_committed() && !before.is_committed() && !is_known(*new)) {
+        changes.push(DataChange { transition, kind: ChangeKind::Commit, content });
+    }
+}

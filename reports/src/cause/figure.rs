@@ -1,0 +1,302 @@
+//! The figure of a violation: the disputed data on all nodes, in a few frames. The terminal and the
+//! page draw the same [`Figure`].
+
+use serde::Serialize;
+use shaketable_sim::sort::CompactSort;
+
+use super::column::{Column, Content, Held, Transition};
+use super::contents::cut;
+use super::frames::{self, Episode};
+use super::narration::{self, listed};
+use super::{Annotations, Failure, Lifeline, lanes, rounded};
+use crate::recording::data::Edit;
+use crate::recording::{LaneAt, LaneKind, Place};
+
+const MAX_NODES: usize = 9;
+
+/// The entries that are shown before and after a disputed one.
+const NEIGHBOURS: u64 = 1;
+
+/// A longer version is replaced by a letter, together with its value.
+const MAX_VERSION: usize = 6;
+
+/// The most characters of a value in the legend.
+const MAX_VALUE: usize = 60;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Figure {
+    /// The subject, and which nodes hold which value in the last frame.
+    pub(crate) title: String,
+    /// The word for the columns: `index`, `k1`.
+    pub(crate) axis: String,
+    pub(crate) columns: Vec<Heading>,
+    /// The heading of the nodes' epochs, if the protocol has leaders.
+    pub(crate) epoch_name: Option<String>,
+    pub(crate) nodes: Vec<String>,
+    pub(crate) omitted_nodes: usize,
+    /// Never empty.
+    pub(crate) frames: Vec<Frame>,
+    /// Symbols with their meanings.
+    pub(crate) legend: Vec<(String, String)>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Heading {
+    pub(crate) text: String,
+    pub(crate) is_subject: bool,
+}
+
+#[derive(Serialize)]
+pub(crate) struct Frame {
+    pub(crate) event: u32,
+    pub(crate) time: String,
+    pub(crate) sentence: String,
+    /// One for each node.
+    pub(crate) rows: Vec<FrameRow>,
+}
+
+#[derive(Serialize)]
+pub(crate) struct FrameRow {
+    /// One for each column.
+    pub(crate) cells: Vec<Option<FigureCell>>,
+    pub(crate) epoch: String,
+    /// `down`, `paused` or the role. Empty for a follower or a peer.
+    pub(crate) status: String,
+}
+
+#[derive(Serialize, Default)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct FigureCell {
+    pub(crate) text: String,
+    /// Selects the colour. A snapshot and a counter have none.
+    pub(crate) colour: Option<u64>,
+    pub(crate) is_committed: bool,
+    pub(crate) is_unsynced: bool,
+    /// Whether it differs from the previous frame.
+    pub(crate) is_changed: bool,
+}
+
+/// The text of a cell that a snapshot has replaced.
+pub(crate) const SNAPSHOT: &str = "▪";
+
+const PROPOSED: &str = "?";
+
+/// A column with its history.
+struct Track<'a> {
+    column: Column,
+    is_subject: bool,
+    transitions: Vec<Transition<'a>>,
+}
+
+impl<'a> Track<'a> {
+    fn until(&self, lane: LaneAt, event: Place) -> impl Iterator<Item = &Transition<'a>> {
+        self.transitions.iter().rev().filter(move |it| it.lane == lane && it.event <= event)
+    }
+
+    fn held(&self, lane: LaneAt, event: Place) -> Held<'a> {
+        self.until(lane, event).next().map_or(Held::Nothing, |last| last.after)
+    }
+}
+
+pub(super) fn figure(failure: &Failure<'_>, annotations: &Annotations) -> Option<Figure> {
+    let is_stall = failure.violation.signature.starts_with("liveness/") && !failure.data.edits.is_empty();
+    let (episodes, subject) = match &failure.dispute {
+        Some(dispute) => (frames::of_dispute(failure, annotations, dispute), dispute.columns.clone()),
+        None if is_stall => (frames::of_stall(failure), vec![Column::Field("commit"), Column::Field("last")]),
+        None => return None,
+    };
+    let end = episodes.last()?.end;
+    let tracks = tracks(failure, &subject, &episodes);
+    let (nodes, omitted_nodes) = nodes(failure, &tracks, end);
+    let mut painter = Painter { failure, tracks: &tracks, legend: Vec::new(), letters: Vec::new(), is_stall };
+    let mut frames = Vec::new();
+    for (index, episode) in episodes.iter().enumerate() {
+        let previous = index.checked_sub(1).map(|previous| episodes[previous].end);
+        let rows = nodes.iter().map(|lane| painter.row(*lane, episode.end, previous)).collect();
+        let time = rounded(failure.recording.event(episode.end).at);
+        frames.push(Frame { event: episode.end.0, time, sentence: episode.sentence(failure), rows });
+    }
+    let has_leaders =
+        nodes.iter().any(|lane| matches!(failure.state(*lane, "role", end), Some("leader" | "candidate" | "follower")));
+    let word = |name| failure.data.words.word(name).to_owned();
+    let heading = |track: &Track<'_>| Heading {
+        text: match track.column {
+            Column::Index { index, .. } => index.to_string(),
+            Column::Row { table, .. } => word(table),
+            column => column.name(failure),
+        },
+        is_subject: track.is_subject && !is_stall,
+    };
+    Some(Figure {
+        title: if is_stall { String::new() } else { title(failure, &tracks, end) },
+        axis: match subject[0] {
+            Column::Index { log: name, .. } | Column::Row { key: name, .. } => word(name),
+            _ => String::new(),
+        },
+        columns: tracks.iter().map(heading).collect(),
+        epoch_name: has_leaders.then(|| failure.data.epoch_name().to_owned()),
+        nodes: nodes.iter().map(|lane| failure.name(*lane).to_owned()).collect(),
+        omitted_nodes,
+        frames,
+        legend: painter.legend,
+    })
+    .filter(|figure| !figure.nodes.is_empty() && !figure.columns.is_empty())
+}
+
+/// Returns the subject's columns, and the neighbouring entries of a log whose cells are narrow.
+fn tracks<'a>(failure: &Failure<'a>, subject: &[Column], episodes: &[Episode<'_>]) -> Vec<Track<'a>> {
+    let end = episodes.last().map_or(failure.shown, |last| last.end);
+    let track = |column: Column| Track {
+        column,
+        is_subject: subject.contains(&column),
+        transitions: column.transitions(failure, end),
+    };
+    let mut tracks: Vec<Track<'a>> = subject.iter().copied().map(track).collect();
+    let has_version = |it: &Transition<'_>| it.after.content().is_some_and(|content| content.version.is_some());
+    if let [Column::Index { log, index }] = *subject
+        && !tracks[0].transitions.iter().any(has_version)
+    {
+        let indexes = index.saturating_sub(NEIGHBOURS).max(1)..=index.saturating_add(NEIGHBOURS);
+        tracks.extend(indexes.filter(|other| *other != index).map(|index| track(Column::Index { log, index })));
+    }
+    let is_shown = |track: &Track<'_>| {
+        let holds = |it: &Transition<'_>| episodes.iter().any(|frame| track.held(it.lane, frame.end) != Held::Nothing);
+        let mut lanes = track.transitions.clone();
+        lanes.compact_sort_by_key(|it| it.lane);
+        lanes.dedup_by_key(|it| it.lane);
+        lanes.iter().any(holds) || track.column == subject[0]
+    };
+    tracks.retain(is_shown);
+    tracks.compact_sort_by_key(|track| if let Column::Index { index, .. } = track.column { index } else { 0 });
+    tracks
+}
+
+/// Returns the nodes to show, and the number of the others. Those that act come first, and then
+/// those that hold the subject.
+fn nodes(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> (Vec<LaneAt>, usize) {
+    let recording = failure.recording;
+    let mut has_data = vec![false; recording.lanes.len()];
+    failure.data.edits.iter().for_each(|(event, _)| has_data[failure.lane(*event).0 as usize] = true);
+    let is_shown = |lane: &LaneAt| has_data[lane.0 as usize] && recording.lane(*lane).kind == LaneKind::Node;
+    let mut nodes: Vec<LaneAt> = (0..recording.lanes.len() as u32).map(LaneAt).filter(is_shown).collect();
+    let named = failure.violation.against.iter().copied().chain([failure.shown, end]);
+    let actors: Vec<LaneAt> =
+        named.flat_map(|place| [Some(failure.lane(place)), recording.event(place).from]).flatten().collect();
+    let subject = || tracks.iter().filter(|track| track.is_subject && !matches!(track.column, Column::Ring(_)));
+    let last_change = |lane: LaneAt| subject().filter_map(|track| Some(track.until(lane, end).next()?.event)).max();
+    nodes.compact_sort_by_key(|lane| std::cmp::Reverse((actors.contains(lane), last_change(*lane))));
+    let omitted = nodes.len().saturating_sub(MAX_NODES);
+    nodes.truncate(MAX_NODES);
+    nodes.compact_sort();
+    (nodes, omitted)
+}
+
+fn title(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> String {
+    let lanes = || (0..failure.recording.lanes.len() as u32).map(LaneAt);
+    let describe = |track: &Track<'_>| {
+        let mut holders: Vec<(Content<'_>, Vec<&str>)> = Vec::new();
+        for (lane, content) in lanes().filter_map(|lane| Some((lane, track.held(lane, end).content()?))) {
+            match holders.iter_mut().find(|(known, _)| *known == content) {
+                Some((_, nodes)) => nodes.push(failure.name(lane)),
+                None => holders.push((content, vec![failure.name(lane)])),
+            }
+        }
+        let held = |(content, nodes): &(Content<'_>, Vec<&str>)| {
+            format!("{} on {}", narration::value(failure, *content), listed(nodes))
+        };
+        let values = Vec::from_iter(holders.iter().take(3).map(held)).join("; ");
+        let values = if values.is_empty() { "on no node".to_owned() } else { values };
+        format!("{}: {values}", track.column.name(failure))
+    };
+    let subject = tracks.iter().filter(|track| track.is_subject && !matches!(track.column, Column::Ring(_)));
+    Vec::from_iter(subject.map(describe)).join(". ")
+}
+
+/// Turns values into cells, and collects the legend.
+struct Painter<'f, 'a> {
+    failure: &'f Failure<'a>,
+    tracks: &'f [Track<'a>],
+    legend: Vec<(String, String)>,
+    /// The meaning of each letter, from `A`.
+    letters: Vec<String>,
+    is_stall: bool,
+}
+
+impl<'a> Painter<'_, 'a> {
+    fn row(&mut self, lane: LaneAt, event: Place, previous: Option<Place>) -> FrameRow {
+        let (failure, tracks) = (self.failure, self.tracks);
+        let state = |field| failure.state(lane, field, event).unwrap_or_default();
+        let status = match (lanes::lifeline(failure, lane, event), state("role")) {
+            (Lifeline::Down, _) => "down",
+            (Lifeline::Paused, _) => "paused",
+            (_, "follower" | "peer") => "",
+            (_, role) => role,
+        };
+        let edits = &failure.data.edits[..failure.data.edits.partition_point(|(place, _)| *place <= event)];
+        let synced = edits.iter().rev().find_map(|(place, edit)| match edit {
+            Edit::Synced(until) if failure.lane(*place) == lane => Some(*until),
+            _ => None,
+        });
+        let cell = |track: &Track<'a>| {
+            let held = track.held(lane, event);
+            let is_changed = previous.is_some_and(|previous| track.held(lane, previous) != held);
+            let Some(content) = held.content() else {
+                let snapshot = FigureCell { text: SNAPSHOT.to_owned(), is_changed, ..FigureCell::default() };
+                return (held == Held::Snapshot).then_some(snapshot);
+            };
+            let stored = track.until(lane, event).find(|it| it.changes_value());
+            let (mut text, colour) = self.text(track, content);
+            if held.is_proposed() {
+                text += PROPOSED;
+                self.explain(PROPOSED.to_owned(), "proposed, and not yet stored".to_owned());
+            }
+            let is_unsynced = !self.is_stall && !held.is_proposed() && stored.map(|stored| stored.event) > synced;
+            let colour = Some(colour).filter(|_| !self.is_stall);
+            Some(FigureCell { text, colour, is_committed: held.is_committed(), is_unsynced, is_changed })
+        };
+        FrameRow {
+            cells: tracks.iter().map(cell).collect(),
+            epoch: state("epoch").to_owned(),
+            status: status.to_owned(),
+        }
+    }
+
+    fn explain(&mut self, symbol: String, meaning: String) {
+        let order = |symbol: &String| (symbol.len(), !symbol.starts_with(char::is_alphabetic), symbol.clone());
+        if let Err(index) = self.legend.binary_search_by_key(&order(&symbol), |(known, _)| order(known)) {
+            self.legend.insert(index, (symbol, meaning));
+        }
+    }
+
+    /// Returns the text of a cell, and its colour.
+    fn text(&mut self, track: &Track<'_>, content: Content<'_>) -> (String, u64) {
+        let Content { epoch, version, value } = content;
+        let label = version.map_or_else(|| epoch.to_string(), str::to_owned);
+        if let Column::Ring(key) = track.column {
+            let members = &self.failure.data.rings[epoch as usize].ring.members;
+            let placement = format!("; {} on {value}", self.failure.data.words.word(key));
+            let placement = if value.is_empty() { "" } else { &placement };
+            self.explain(format!("ring {label}"), format!("{}{placement}", cut(members, MAX_VALUE)));
+            return (label, epoch);
+        }
+        // In a correct log, the term identifies the entry.
+        let is_namesake = |other: Content<'_>| other.epoch == epoch && other.value != value;
+        let is_ambiguous = track.transitions.iter().filter_map(|it| it.after.content()).any(is_namesake);
+        if value.is_empty() || version.is_none() && !is_ambiguous {
+            return (label, epoch);
+        }
+        let versions = track.transitions.iter().rev().take(MAX_NODES).filter_map(|it| it.after.content()?.version);
+        let is_short = versions.chain([&*label]).all(|version| version.chars().count() <= MAX_VERSION);
+        let meaning = if is_short { cut(value, MAX_VALUE) } else { narration::value(self.failure, content) };
+        let number = self.letters.iter().position(|known| *known == meaning).unwrap_or(self.letters.len());
+        let letter = u8::try_from(number).ok().filter(|number| *number < 26);
+        let letter = letter.map_or_else(|| format!("V{}", number + 1), |number| char::from(b'A' + number).to_string());
+        if number == self.letters.len() {
+            self.letters.push(meaning.clone());
+            self.explain(letter.clone(), meaning);
+        }
+        (if is_short && !label.is_empty() { format!("{label}:{letter}") } else { letter }, number as u64 + 1)
+    }
+}

@@ -1,0 +1,117 @@
+//! The logs, keys and rings that nodes have shown, as a list of edits.
+
+use std::collections::BTreeMap;
+
+use shaketable_sim::trace::json;
+use shaketable_sim::view::{self, Ring, Update};
+
+use super::{Name, Place, Table};
+
+/// The data of all nodes in a run. An edit belongs to the node of its event.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct ClusterData {
+    epoch_name: Option<String>,
+    /// The names of logs and tables, keys, versions and values.
+    pub(crate) words: Table,
+    /// In the order of their events.
+    pub(crate) edits: Vec<(Place, Edit)>,
+    pub(crate) rings: Vec<RingVersion>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Edit {
+    /// Entries outside of `first..=last` are gone.
+    Bounds {
+        log: Name,
+        first: u64,
+        last: u64,
+        commit: u64,
+    },
+    Entry {
+        log: Name,
+        index: u64,
+        cell: Option<Cell>,
+    },
+    Key {
+        table: Name,
+        key: Name,
+        cell: Option<Cell>,
+    },
+    /// Invariant: an index into the rings.
+    Ring(usize),
+    /// The node's edits up to this event are durable.
+    Synced(Place),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Cell {
+    pub(crate) epoch: u64,
+    pub(crate) version: Option<Name>,
+    pub(crate) value: Name,
+    pub(crate) is_decided: bool,
+    pub(crate) is_proposed: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct RingVersion {
+    pub(crate) ring: Ring,
+    /// For each key, its position and the names of its replicas, separated by spaces.
+    pub(crate) placements: BTreeMap<Name, (u16, String)>,
+}
+
+impl ClusterData {
+    /// Returns the protocol's word for an epoch.
+    pub(crate) fn epoch_name(&self) -> &str {
+        self.epoch_name.as_deref().unwrap_or("epoch")
+    }
+
+    /// Returns the name under which a field of a node's state is displayed.
+    pub(crate) fn field_name<'a>(&'a self, field: &'a str) -> &'a str {
+        if field == "epoch" { self.epoch_name() } else { field }
+    }
+
+    /// Reads the list `data` of an event. `place` finds an event by its number. Unknown items are
+    /// skipped, so that a trace of a later release opens.
+    pub(super) fn read(&mut self, list: &str, event: Place, place: &dyn Fn(u64) -> Option<Place>) {
+        for update in json::items(list).filter_map(|item| serde_json::from_str(item).ok()) {
+            let edit = self.edit(update, place);
+            self.edits.extend(edit.map(|edit| (event, edit)));
+        }
+    }
+
+    fn edit(&mut self, update: Update, place: &dyn Fn(u64) -> Option<Place>) -> Option<Edit> {
+        match update {
+            Update::Bounds(log, first, last, commit) => {
+                return Some(Edit::Bounds { log: self.words.name(&log), first, last, commit });
+            }
+            Update::Entry(log, index, cell) => {
+                return Some(Edit::Entry { log: self.words.name(&log), index, cell: self.cell(cell) });
+            }
+            Update::Key(table, key, cell) => {
+                let (table, key) = (self.words.name(&table), self.words.name(&key));
+                return Some(Edit::Key { table, key, cell: self.cell(cell) });
+            }
+            Update::Ring(ring) => return (ring < self.rings.len()).then_some(Edit::Ring(ring)),
+            Update::Synced(event) => return place(event).map(Edit::Synced),
+            Update::EpochName(name) => self.epoch_name = Some(name),
+            Update::NewRing(ring) => self.rings.push(RingVersion { ring, placements: BTreeMap::new() }),
+            Update::Placement(ring, key, position, replicas) => {
+                self.rings.get_mut(ring)?.placements.insert(self.words.name(&key), (position, replicas.join(" ")));
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn cell(&mut self, cell: Option<view::Cell>) -> Option<Cell> {
+        let view::Cell { epoch, version, value, is_decided, is_proposed, .. } = cell?;
+        let version = version.map(|version| self.words.name(&version));
+        Some(Cell { epoch, version, value: self.words.name(&value), is_decided, is_proposed })
+    }
+
+    /// Returns the edits of one event.
+    pub(crate) fn edits_of(&self, event: Place) -> impl Iterator<Item = Edit> {
+        let begin = self.edits.partition_point(|(place, _)| *place < event);
+        self.edits[begin..].iter().take_while(move |(place, _)| *place == event).map(|(_, edit)| *edit)
+    }
+}
