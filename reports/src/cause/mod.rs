@@ -2,7 +2,7 @@
 //!
 //! The page and the terminal both draw an [`Explanation`]. Nothing here knows a protocol's logic.
 //!
-//! - [`dispute`] finds the subject of the violation, and its changes in each [`column`].
+//! - [`dispute`] finds the subject of the violation, and its changes in each [`mod@column`].
 //! - [`selection`] numbers the [`decisive`] events, each with its reason: those that the violation
 //!   names, the [`history`] of its subject, and the faults on which they [depend](dependence).
 //! - [`figure`] draws that history in a few [`frames`]; [`narration`] describes its changes.
