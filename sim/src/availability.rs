@@ -41,8 +41,14 @@ pub struct Outage {
     pub duration: Span,
     affects: Affected,
     /// The longest part of it in which no operation of any kind succeeded. Older shards have none.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "is_zero")]
     total: Span,
+}
+
+/// A shard must be written again exactly as it was read, and those of earlier releases have no
+/// `total`.
+fn is_zero(span: &Span) -> bool {
+    *span == Span::ZERO
 }
 
 impl fmt::Display for Outage {

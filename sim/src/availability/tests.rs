@@ -60,3 +60,10 @@ fn percentiles_use_the_nearest_rank() {
     assert_eq!(percentiles(&spans), Some([100, 180, 198, 200].map(Span::nanos)));
     assert_eq!(percentiles(&[]), None);
 }
+
+#[test]
+fn an_outage_of_an_earlier_release_is_written_as_it_was_read() {
+    let stored = r#"{"start":1,"duration":2,"affects":"writes"}"#;
+    let outage: Outage = serde_json::from_str(stored).expect("an outage");
+    assert_eq!(serde_json::to_string(&outage).expect("JSON"), stored);
+}
