@@ -132,8 +132,7 @@ class App {
       const { run, kind, label, detail, log, isProgram } = trace;
       const names = run.kinds.map((key) => `${key}\n${kindName(key)}`);
       const [kinds, labels] = [names, run.labels].map((texts) => texts.map((text) => pattern.test(text)));
-      // The page shows `"term":17` as `term 17`.
-      const details = run.details.map((text) => pattern.test(text) || pattern.test(text.replace(/":"?/g, " ")));
+      const details = run.details.map((text, index) => pattern.test(text) || pattern.test(trace.detailText(index)));
       const matching = new Set(log.events.filter((_, line) => pattern.test(log.lines[line])));
       trace.changeEvent.forEach((event, c) => pattern.test(`${fieldName(run, run.fields[trace.changeField[c]])} ${run.values[trace.changeValue[c]]}`) && matching.add(event));
       for (const row of run.cause?.rows ?? []) if ([row.text, row.why ?? "", ...row.effects].some((text) => pattern.test(text))) matching.add(row.event);

@@ -87,7 +87,7 @@ class ClusterMoment {
 
 /** Returns `down` or `paused` if a node does not run. @param {RunHeader} run @param {number} lane @param {number} time */
 function stoppedAt(run, lane, time) {
-  const stop = run.down.findLast((down) => down.lane === lane && down.from <= time && (down.to > time || down.to === run.end));
+  const stop = run.down.findLast((down) => down.lane === lane && down.from <= time && (down.to > time || down.isFinal));
   return stop && (stop.why === "crash" ? "down" : "paused");
 }
 

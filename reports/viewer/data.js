@@ -120,6 +120,14 @@ const kindName = (kind) => KIND_NAMES.get(kind) ?? kind;
 /** The displayed name of a field of a node's state. @param {RunHeader} run @param {string} field */
 const fieldName = (run, field) => (field === "epoch" ? (run.epochName ?? field) : field);
 
+/** A JSON value without its quotes and braces. @param {unknown} value @param {boolean} [isOutermost] @returns {string} */
+function plainText(value, isOutermost = false) {
+  if (Array.isArray(value)) return `[${value.map((item) => plainText(item)).join(", ")}]`;
+  if (value === null || typeof value !== "object") return String(value ?? "none");
+  const fields = Object.entries(value).map(([key, field]) => `${key} ${plainText(field)}`);
+  return isOutermost || fields.length === 1 ? fields.join(", ") : `(${fields.join(", ")})`;
+}
+
 /** @param {Trace[]} traces */
 const hasLog = (traces) => traces.some(({ log }) => log.lines.length + log.omittedBefore + log.omittedAfter > 0);
 
@@ -164,6 +172,7 @@ class Trace {
     this.lostTo = indices("lost_to", lost, run.lanes.length);
     this.lostLabel = indices("lost_label", lost, run.labels.length, optional);
     this.lostWhy = indices("lost_why", lost, run.labels.length, optional);
+    for (const stop of run.down) stop.isFinal ??= stop.to === null;
     for (const span of [...run.faults, ...run.down]) span.to ??= run.end;
     for (const operation of run.operations) {
       operation.start = this.time[operation.from];
@@ -171,6 +180,8 @@ class Trace {
     }
     /** @type {number[][]} by cause; sparse */
     this.effects = [];
+    /** The results of `detailText`; sparse. @type {string[]} */
+    this.detailTexts = [];
     /** @type {number[][]} */
     this.laneEvents = run.lanes.map(() => []);
     for (let i = 0; i < count; i++) {
@@ -189,6 +200,16 @@ class Trace {
   /** @param {number} event */
   effectsOf(event) {
     return this.effects[event] ?? [];
+  }
+
+  /** One of the run's details as the Table tab shows it: `term 17, prev (term 1, index 3)`. @param {number} index */
+  detailText(index) {
+    const json = this.run.details[index] ?? "";
+    try {
+      return (this.detailTexts[index] ??= plainText(JSON.parse(json), true));
+    } catch {
+      return json;
+    }
   }
 
   /** The lines that were logged during an event. @param {number} event */

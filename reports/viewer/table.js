@@ -58,7 +58,7 @@ class EventTable extends VirtualGrid {
     const cause = trace.cause[event];
     const cells = [
       exactly(trace.time[event]), String(trace.id[event]), trace.laneName(event), kindName(trace.kindOf(event)), trace.captionOf(event),
-      cause < 0 ? "" : `${trace.laneName(cause)} #${trace.id[cause]}`, (trace.logOf(event).join(" ⏎ ") || (trace.run.details[trace.detail[event]] ?? "")).slice(0, 160),
+      cause < 0 ? "" : `${trace.laneName(cause)} #${trace.id[cause]}`, (trace.logOf(event).join(" ⏎ ") || trace.detailText(trace.detail[event])).slice(0, 160),
     ];
     const { selected } = app.view;
     const near = selected?.[0] === app.active && app.slice?.has(event);

@@ -14,7 +14,7 @@ interface Violation {
 // Where the data says null for "to the end of the run", reading it fills in the end.
 /** `links` lists the sender and the receiver of each cut link. */
 interface Fault { kind: string; what: string; from: number; to: number; lanes: number[]; event: number; links?: number[] | null }
-interface Down { lane: number; from: number; to: number; why: "crash" | "pause" }
+interface Down { lane: number; from: number; to: number; why: "crash" | "pause"; isFinal?: boolean }
 interface Operation {
   lane: number; asked: string; answer: string | null; outcome: "ok" | "failed" | "unknown";
   /** Events. */

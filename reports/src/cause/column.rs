@@ -163,6 +163,15 @@ impl Column {
     }
 }
 
+/// Returns the last event of a node whose writes are durable after this event.
+pub(super) fn synced_until(failure: &Failure<'_>, lane: LaneAt, event: Place) -> Option<Place> {
+    let edits = &failure.data.edits[..failure.data.edits.partition_point(|(place, _)| *place <= event)];
+    edits.iter().rev().find_map(|(place, edit)| match edit {
+        Edit::Synced(until) if failure.lane(*place) == lane => Some(*until),
+        _ => None,
+    })
+}
+
 pub(super) fn content<'a>(failure: &Failure<'a>, cell: Cell) -> Content<'a> {
     let words = &failure.data.words;
     Content { epoch: cell.epoch, version: cell.version.map(|name| words.word(name)), value: words.word(cell.value) }

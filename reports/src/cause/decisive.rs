@@ -41,6 +41,14 @@ pub(super) enum Reason {
     Sent(Place),
     /// It changes or commits the disputed data.
     Changed,
+    /// A node answers the involved operation with this index, which is not the culprit.
+    Answered(usize),
+    /// It prepares a later step: it begins an election, or the takeover of a key.
+    Prepares,
+    /// It is the last progress before a stall.
+    LastProgress,
+    /// It is the last of this many similar events of its node after the heal.
+    Recurs(usize),
     /// It is among the events with the highest rank.
     Ranked,
 }
@@ -53,6 +61,7 @@ impl Reason {
             Reason::Served(_) => Weight::Key,
             Reason::Conflict if place != failure.shown => Weight::Key,
             Reason::Violation | Reason::Conflict | Reason::Returned(_) | Reason::Sent(_) => Weight::Involved,
+            Reason::Answered(_) | Reason::Prepares | Reason::Recurs(_) => Weight::Involved,
             Reason::Fault if failure.acknowledgement.as_ref().is_some_and(|early| early.crash == place) => {
                 Weight::Involved
             }
@@ -64,9 +73,9 @@ impl Reason {
 /// Events that are always shown. Those without a reason are not numbered.
 pub(super) type Chosen = BTreeMap<Place, Vec<Reason>>;
 
-/// Whether an operation only reads, by its name.
+/// Whether an operation only reads, by its name, or by those of its parts.
 pub(super) fn reads(operation: &Operation) -> bool {
-    matches!(operation.asked.split(' ').next(), Some("get" | "read" | "download"))
+    operation.asked.split(", ").all(|part| matches!(part.split(' ').next(), Some("get" | "read" | "download")))
 }
 
 /// The culprit, the latest operations of the counterexample, and the last update that precedes the
@@ -116,7 +125,11 @@ pub(super) fn quorum(failure: &Failure<'_>) -> Vec<Place> {
         event.label == last.label && !event.routine && !event.detail.contains("\"effects\":")
     };
     let counts = !failure.is_at_deadline() && last.from.is_some() && !last.detail.contains("\"packet\":");
-    failure.before(last.lane, failure.shown).take(if counts { RECENT } else { 0 }).filter(alike).take(QUORUM).collect()
+    // Responses of an earlier epoch belong to another quorum.
+    let epoch = failure.recording.fields.find("epoch");
+    let keeps_epoch = |place: &Place| failure.recording.changes_of(*place).iter().all(|it| Some(it.field) != epoch);
+    let recent = failure.before(last.lane, failure.shown).take(if counts { RECENT } else { 0 });
+    recent.take_while(keeps_epoch).filter(alike).take(QUORUM).collect()
 }
 
 pub(super) fn add(chosen: &mut Chosen, place: Place, reason: Reason) {
@@ -162,10 +175,12 @@ fn add_operation(failure: &Failure<'_>, index: usize, operation: &Operation, cho
     }
 }
 
-/// The effective faults before the violation. A `campaign` only replaces an election timeout.
+/// The effective faults before the violation. A `campaign` only replaces an election timeout,
+/// and a `client-request` the end of a client's pause.
 pub(super) fn before_violation<'a>(failure: &Failure<'a>) -> impl Iterator<Item = &'a Band> {
     let (shown, ineffective) = (failure.shown, failure.ineffective_faults);
-    let faults = failure.recording.faults.iter().filter(move |band| band.event <= shown && band.kind != "campaign");
+    let faults = failure.recording.faults.iter().filter(move |band| band.event <= shown);
+    let faults = faults.filter(|band| !["campaign", "client-request"].contains(&band.kind.as_str()));
     faults.filter(|band| !ineffective.contains(&band.event))
 }
 

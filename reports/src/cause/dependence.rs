@@ -107,13 +107,21 @@ impl Steps<'_> {
         if self.is_caused_by(band) {
             return Some(Dependence::Cause);
         }
-        if band.to.is_some_and(|to| to < self.since) {
+        if band.to.is_some_and(|to| to < self.since) || band.kind == "redeliver" {
             return None;
         }
         match faults::cut_links(recording, band) {
             Some(links) => self.of_links(band, &links),
+            None if self.is_for_other_messages(band) => Some(Dependence::Unknown),
             None => Some(disturbance(&band.on, &self.actors)),
         }
+    }
+
+    /// Whether a fault selects a type of message that no step receives.
+    fn is_for_other_messages(&self, band: &Band) -> bool {
+        let recording = self.failure.recording;
+        let mut labels = self.places.iter().filter_map(|place| recording.event(*place).label);
+        faults::message(band).is_some_and(|kind| labels.all(|label| recording.labels.word(label) != kind))
     }
 
     /// Whether a step carries out a command, or is the restart that finds a damaged disk.
@@ -124,7 +132,10 @@ impl Steps<'_> {
             let is_restart = is_on_disk && failure.kind(step) == "boot" && band.on.contains(&failure.lane(step));
             let last_boot = || failure.before(failure.lane(step), step).find(|place| failure.kind(*place) == "boot");
             let mut causes = successors(Some(step), |place| recording.event(*place).cause).take(COMMAND_DEPTH);
-            causes.any(|cause| cause == band.event) || is_restart && band.event < step && last_boot() < Some(band.event)
+            let is_redelivered = faults::redelivers(recording, band, step);
+            is_redelivered
+                || causes.any(|cause| cause == band.event)
+                || is_restart && band.event < step && last_boot() < Some(band.event)
         })
     }
 

@@ -83,6 +83,7 @@ fn named_columns(failure: &Failure<'_>, subject: &Subject) -> Vec<Column> {
             Vec::from_iter(disputed_log(failure).map(|log| Column::Index { log, index: *index }))
         }
         Subject::Key(key) => failure.data.words.find(key).map_or(Vec::new(), |key| rows(failure, key)),
+        Subject::Votes(_) | Subject::Promises(_) if failure.has_several_logs => Vec::new(),
         Subject::Votes(_) => vec![Column::Field("vote")],
         Subject::Promises(_) => vec![Column::Field("promised")],
         _ => Vec::new(),

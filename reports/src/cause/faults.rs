@@ -2,15 +2,15 @@
 
 use shaketable_sim::faults::{FAULTS, FaultType};
 use shaketable_sim::param::Args;
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
+use shaketable_sim::protocol::internal::{HOSTED_FAULTS, PROTOCOL_FAULTS};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
 use super::rounded;
-use crate::recording::{Band, LaneAt, Recording};
+use crate::recording::{Band, LaneAt, Place, Recording};
 
 pub(crate) fn built_in(kind: &str) -> Option<&'static FaultType> {
-    FAULTS.iter().chain(&HOSTED_FAULTS).find(|known| known.name == kind)
+    FAULTS.iter().chain(&HOSTED_FAULTS).chain(&PROTOCOL_FAULTS).find(|known| known.name == kind)
 }
 
 /// Splits an inline table of TOML into its keys and values.
@@ -116,8 +116,22 @@ pub(crate) fn targets(recording: &Recording, band: &Band) -> Vec<LaneAt> {
     if targets.is_empty() { band.on.clone() } else { targets }
 }
 
+/// Returns the type of message that a fault is limited to.
+pub(super) fn message(band: &Band) -> Option<&str> {
+    entries(&band.what)?.into_iter().find(|(key, _)| *key == "message").map(|(_, kind)| kind.trim_matches('"'))
+}
+
+/// Returns whether an event receives a message from this fault. Its cause is the original send.
+pub(super) fn redelivers(recording: &Recording, band: &Band, place: Place) -> bool {
+    let event = recording.event(place);
+    let is_of_type = |label| message(band) == Some(recording.labels.word(label));
+    (band.kind.as_str(), band.from) == ("redeliver", event.at)
+        && event.from.is_some_and(|from| from != event.lane && band.on.contains(&from) && band.on.contains(&event.lane))
+        && event.label.is_some_and(is_of_type)
+}
+
 /// The faults that change a disk while its node runs.
-pub(super) const DISK: [&str; 5] = ["rot", "misdirect", "rollback", "ignore-sync", "fail-sync"];
+pub(super) const DISK: [&str; 4] = ["rot", "misdirected-write", "ignore-sync", "fail-sync"];
 
 /// Returns the links on which a fault drops or holds messages, sorted, as pairs of sender and
 /// receiver. `None` if it is another kind of fault.

@@ -4,15 +4,17 @@
 use serde::Serialize;
 use shaketable_sim::sort::CompactSort;
 
-use super::column::{Column, Content, Held, Transition};
+use super::column::{Column, Content, Held, Transition, synced_until};
 use super::contents::cut;
 use super::frames::{self, Episode};
 use super::narration::{self, listed};
 use super::{Annotations, Failure, Lifeline, lanes, rounded};
-use crate::recording::data::Edit;
 use crate::recording::{LaneAt, LaneKind, Place};
 
 const MAX_NODES: usize = 9;
+
+/// The most values of one column in the title.
+const TITLE_VALUES: usize = 4;
 
 /// The entries that are shown before and after a disputed one.
 const NEIGHBOURS: u64 = 1;
@@ -101,11 +103,12 @@ impl<'a> Track<'a> {
 }
 
 pub(super) fn figure(failure: &Failure<'_>, annotations: &Annotations) -> Option<Figure> {
-    let is_stall = failure.violation.signature.starts_with("liveness/") && !failure.data.edits.is_empty();
-    let (episodes, subject) = match &failure.dispute {
-        Some(dispute) => (frames::of_dispute(failure, annotations, dispute), dispute.columns.clone()),
-        None if is_stall => (frames::of_stall(failure), vec![Column::Field("commit"), Column::Field("last")]),
-        None => return None,
+    let is_stall = failure.stall.is_some();
+    let (episodes, subject) = match (&failure.dispute, &failure.stall) {
+        (Some(dispute), _) => (frames::of_dispute(failure, annotations, dispute), dispute.columns.clone()),
+        // The counters of a ring say nothing about its keys.
+        (_, Some(stall)) if failure.data.rings.is_empty() => (frames::of_stall(failure, stall), stall.columns(failure)),
+        _ => return None,
     };
     let end = episodes.last()?.end;
     let tracks = tracks(failure, &subject, &episodes);
@@ -121,9 +124,13 @@ pub(super) fn figure(failure: &Failure<'_>, annotations: &Annotations) -> Option
     let has_leaders =
         nodes.iter().any(|lane| matches!(failure.state(*lane, "role", end), Some("leader" | "candidate" | "follower")));
     let word = |name| failure.data.words.word(name).to_owned();
+    let has_one_log = subject.windows(2).all(|pair| match pair {
+        [Column::Index { log: one, .. }, Column::Index { log: other, .. }] => one == other,
+        _ => true,
+    });
     let heading = |track: &Track<'_>| Heading {
         text: match track.column {
-            Column::Index { index, .. } => index.to_string(),
+            Column::Index { index, .. } if !is_stall && has_one_log => index.to_string(),
             Column::Row { table, .. } => word(table),
             column => column.name(failure),
         },
@@ -132,11 +139,11 @@ pub(super) fn figure(failure: &Failure<'_>, annotations: &Annotations) -> Option
     Some(Figure {
         title: if is_stall { String::new() } else { title(failure, &tracks, end) },
         axis: match subject[0] {
-            Column::Index { log: name, .. } | Column::Row { key: name, .. } => word(name),
+            Column::Index { log: name, .. } | Column::Row { key: name, .. } if has_one_log => word(name),
             _ => String::new(),
         },
         columns: tracks.iter().map(heading).collect(),
-        epoch_name: has_leaders.then(|| failure.data.epoch_name().to_owned()),
+        epoch_name: (has_leaders && !failure.has_several_logs).then(|| failure.recording.epoch_name().to_owned()),
         nodes: nodes.iter().map(|lane| failure.name(*lane).to_owned()).collect(),
         omitted_nodes,
         frames,
@@ -161,12 +168,13 @@ fn tracks<'a>(failure: &Failure<'a>, subject: &[Column], episodes: &[Episode<'_>
         let indexes = index.saturating_sub(NEIGHBOURS).max(1)..=index.saturating_add(NEIGHBOURS);
         tracks.extend(indexes.filter(|other| *other != index).map(|index| track(Column::Index { log, index })));
     }
+    let is_index = |track: &Track<'_>| matches!(track.column, Column::Index { .. });
     let is_shown = |track: &Track<'_>| {
         let holds = |it: &Transition<'_>| episodes.iter().any(|frame| track.held(it.lane, frame.end) != Held::Nothing);
         let mut lanes = track.transitions.clone();
         lanes.compact_sort_by_key(|it| it.lane);
         lanes.dedup_by_key(|it| it.lane);
-        lanes.iter().any(holds) || track.column == subject[0]
+        lanes.iter().any(holds) || track.column == subject[0] || track.is_subject && is_index(track)
     };
     tracks.retain(is_shown);
     tracks.compact_sort_by_key(|track| if let Column::Index { index, .. } = track.column { index } else { 0 });
@@ -196,18 +204,28 @@ fn nodes(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> (Vec<LaneAt
 fn title(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> String {
     let lanes = || (0..failure.recording.lanes.len() as u32).map(LaneAt);
     let describe = |track: &Track<'_>| {
-        let mut holders: Vec<(Content<'_>, Vec<&str>)> = Vec::new();
+        let mut holders: Vec<(Content<'_>, Vec<String>)> = Vec::new();
         for (lane, content) in lanes().filter_map(|lane| Some((lane, track.held(lane, end).content()?))) {
+            let stored = track.until(lane, end).find(|it| it.changes_value()).map(|it| it.event);
+            let is_down = lanes::lifeline(failure, lane, end) == Lifeline::Down;
+            let doubt =
+                if is_down && stored > synced_until(failure, lane, end) { " (unsynced at its crash)" } else { "" };
+            let holder = format!("{}{doubt}", failure.name(lane));
             match holders.iter_mut().find(|(known, _)| *known == content) {
-                Some((_, nodes)) => nodes.push(failure.name(lane)),
-                None => holders.push((content, vec![failure.name(lane)])),
+                Some((_, nodes)) => nodes.push(holder),
+                None => holders.push((content, vec![holder])),
             }
         }
-        let held = |(content, nodes): &(Content<'_>, Vec<&str>)| {
-            format!("{} on {}", narration::value(failure, *content), listed(nodes))
+        let held = |(content, nodes): &(Content<'_>, Vec<String>)| {
+            let nodes = Vec::from_iter(nodes.iter().map(String::as_str));
+            format!("{} on {}", narration::value(failure, *content), listed(&nodes))
         };
-        let values = Vec::from_iter(holders.iter().take(3).map(held)).join("; ");
-        let values = if values.is_empty() { "on no node".to_owned() } else { values };
+        let mut values = Vec::from_iter(holders.iter().take(TITLE_VALUES).map(held));
+        values.extend(holders.get(TITLE_VALUES).map(|_| format!("{} more", holders.len() - TITLE_VALUES)));
+        let compacted = lanes().filter(|lane| track.held(*lane, end) == Held::Snapshot).map(|lane| failure.name(lane));
+        let compacted = Some(listed(&Vec::from_iter(compacted))).filter(|nodes| !nodes.is_empty());
+        values.extend(compacted.map(|nodes| format!("in a snapshot on {nodes}")));
+        let values = if values.is_empty() { "on no node".to_owned() } else { values.join("; ") };
         format!("{}: {values}", track.column.name(failure))
     };
     let subject = tracks.iter().filter(|track| track.is_subject && !matches!(track.column, Column::Ring(_)));
@@ -232,13 +250,10 @@ impl<'a> Painter<'_, 'a> {
             (Lifeline::Down, _) => "down",
             (Lifeline::Paused, _) => "paused",
             (_, "follower" | "peer") => "",
+            _ if failure.has_several_logs => "",
             (_, role) => role,
         };
-        let edits = &failure.data.edits[..failure.data.edits.partition_point(|(place, _)| *place <= event)];
-        let synced = edits.iter().rev().find_map(|(place, edit)| match edit {
-            Edit::Synced(until) if failure.lane(*place) == lane => Some(*until),
-            _ => None,
-        });
+        let synced = synced_until(failure, lane, event);
         let cell = |track: &Track<'a>| {
             let held = track.held(lane, event);
             let is_changed = previous.is_some_and(|previous| track.held(lane, previous) != held);
@@ -252,8 +267,9 @@ impl<'a> Painter<'_, 'a> {
                 text += PROPOSED;
                 self.explain(PROPOSED.to_owned(), "proposed, and not yet stored".to_owned());
             }
-            let is_unsynced = !self.is_stall && !held.is_proposed() && stored.map(|stored| stored.event) > synced;
-            let colour = Some(colour).filter(|_| !self.is_stall);
+            let is_counter = self.is_stall && matches!(track.column, Column::Field(_));
+            let is_unsynced = !is_counter && !held.is_proposed() && stored.map(|stored| stored.event) > synced;
+            let colour = Some(colour).filter(|_| !is_counter);
             Some(FigureCell { text, colour, is_committed: held.is_committed(), is_unsynced, is_changed })
         };
         FrameRow {

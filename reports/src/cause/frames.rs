@@ -1,11 +1,13 @@
 //! Divides the history of a violation into a few frames, each with one sentence.
 
 use shaketable_sim::sort::CompactSort;
+use shaketable_sim::time::Instant;
 
 use super::column::{Column, Transition};
 use super::decisive::reads;
 use super::dispute::{ChangeKind, DataChange, Dispute};
 use super::narration::{self, actor, is_volatile, listed};
+use super::stall::Stall;
 use super::{Annotations, Failure, rounded};
 use crate::recording::{LaneKind, Part, Place};
 
@@ -39,6 +41,7 @@ impl<'a> Episode<'a> {
             // The violating change needs a sentence that says what it replaces.
             ChangeKind::Copy if new.1 == failure.shown => false,
             ChangeKind::Copy => epoch(old) == epoch(new) && is_volatile(failure, last) == is_volatile(failure, next),
+            ChangeKind::Lose => last.transition.after.content() == next.transition.after.content(),
             _ => true,
         };
         follows && is_alike && (last.transition.column, last.content) == (next.transition.column, next.content)
@@ -156,8 +159,9 @@ fn last_event(failure: &Failure<'_>, place: Place) -> String {
         ("message" | "own", Some(from)) => {
             let contents = super::contents::body(&line, 60);
             let (message, from) = (line["msg"].as_str().unwrap_or_default(), failure.name(from));
+            let contents = if contents.is_empty() { contents } else { format!(" ({contents})") };
             format!(
-                "{} receives {message} ({contents}) from {from}, and the check fails",
+                "{} receives {message}{contents} from {from}, and the check fails",
                 actor(failure, event.lane, place)
             )
         }
@@ -165,17 +169,23 @@ fn last_event(failure: &Failure<'_>, place: Place) -> String {
     }
 }
 
-/// Returns the frames of a lack of progress: when the faults ended, and at the deadline.
-pub(super) fn of_stall<'a>(failure: &Failure<'a>) -> Vec<Episode<'a>> {
+/// Returns the frames of a lack of progress: the last progress, the heal, and the deadline.
+pub(super) fn of_stall<'a>(failure: &Failure<'a>, stall: &Stall) -> Vec<Episode<'a>> {
     let recording = failure.recording;
-    let heal = (0..failure.shown.0).rev().map(Place).find(|place| failure.kind(*place) == "heal");
-    let last = match heal {
+    let last = match stall.heal {
         Some(heal) => {
-            let span = recording.event(failure.shown).at.since(recording.event(heal).at);
-            format!("The check fails {} later", rounded(shaketable_sim::time::Instant::ZERO + span))
+            let span = failure.violation.at.since(recording.event(heal).at);
+            format!("The check fails {} after the heal", rounded(Instant::ZERO + span))
         }
         None => "The check fails in this state".to_owned(),
     };
-    let first = heal.map(|heal| Episode::remark(heal, "The faults end".to_owned()));
-    first.into_iter().chain([Episode::remark(failure.shown, last)]).collect()
+    let progress = format!("After {}", narration::last_progress(failure));
+    let mut episodes = Vec::from_iter(stall.last_progress.map(|place| Episode::remark(place, progress)));
+    // Nothing changes between the last progress and a later heal.
+    let heal = stall.heal.filter(|heal| stall.last_progress.is_none_or(|progress| progress > *heal));
+    episodes.extend(heal.map(|heal| Episode::remark(heal, "The faults end".to_owned())));
+    episodes.compact_sort_by_key(|episode| episode.end);
+    episodes.retain(|episode| episode.end < failure.shown);
+    episodes.push(Episode::remark(failure.shown, last));
+    episodes
 }

@@ -1,10 +1,10 @@
 //! Chooses the numbered steps of a violation from the history of its subject.
 
-use super::column::Column;
+use super::column::{Column, Transition};
 use super::decisive::{Chosen, Reason, add, elects};
 use super::dispute::{ChangeKind, DataChange, Dispute};
 use super::{Failure, dependence, lanes, senders};
-use crate::recording::{LaneAt, LaneKind, Place};
+use crate::recording::{Fate, LaneAt, LaneKind, Part, Place};
 
 /// The most steps, unless the violation itself names more events.
 const MAX_STEPS: usize = 10;
@@ -17,6 +17,7 @@ type Step = (Place, Reason);
 
 /// Adds the steps to the events that the violation names.
 pub(super) fn choose(failure: &Failure<'_>, dispute: &Dispute<'_>, chosen: &mut Chosen) {
+    number_answers(failure, chosen);
     let is_central = |reason: &Reason| matches!(reason, Reason::Violation | Reason::Conflict | Reason::Served(_));
     let is_on_node = |place: &Place| failure.recording.lane(failure.lane(*place)).kind == LaneKind::Node;
     let central = chosen.iter().rev().filter(|(_, reasons)| reasons.iter().any(is_central));
@@ -27,8 +28,13 @@ pub(super) fn choose(failure: &Failure<'_>, dispute: &Dispute<'_>, chosen: &mut 
     let essential = changes(ChangeKind::Lose).take(EACH - 1).chain(changes(ChangeKind::Create).take(EACH));
     let essential: Vec<Step> = essential.map(step).collect();
     let mut others: Vec<Step> = senders::of_events(failure, &central).map(|(to, by)| (by, Reason::Sent(to))).collect();
+    // A replica only stores the version of a key that a coordinator has chosen.
+    let versions = changes(ChangeKind::Create).filter(|it| matches!(it.transition.column, Column::Row { .. }));
+    let origins = versions.take(EACH - 1).flat_map(|it| senders::chain(failure, it.transition.event).take(1));
+    others.extend(takeovers(failure, dispute).into_iter().map(|place| (place, Reason::Prepares)));
+    others.extend(origins.map(|(to, by)| (by, Reason::Sent(to))));
     others.extend(changes(ChangeKind::Commit).take(EACH).map(step));
-    others.extend(elections(failure, &central).into_iter().map(|place| (place, Reason::Elected)));
+    others.extend(election(failure, &central));
 
     let known = numbered(chosen).chain(essential.iter().chain(&others).map(|(place, _)| *place));
     let faults = dependence::faults(failure, &Vec::from_iter(known), central.first().copied());
@@ -37,7 +43,9 @@ pub(super) fn choose(failure: &Failure<'_>, dispute: &Dispute<'_>, chosen: &mut 
     let (first_faults, last_faults) = faults.split_at(faults.len().min(FIRST_FAULTS));
 
     let copies: Vec<Step> = changes(ChangeKind::Copy).filter(|it| !is_ring(it)).map(step).collect();
-    for (place, reason) in [&essential, first_faults, &others, last_faults, &copies].concat() {
+    let chain = central.first().into_iter().flat_map(|last| senders::chain(failure, *last).take(EACH));
+    let chain: Vec<Step> = chain.map(|(to, by)| (by, Reason::Sent(to))).collect();
+    for (place, reason) in [&essential, first_faults, &others, last_faults, &chain, &copies].concat() {
         if numbered(chosen).count() < MAX_STEPS || numbered(chosen).any(|known| known == place) {
             add(chosen, place, reason);
         }
@@ -57,17 +65,56 @@ fn is_ring(change: &DataChange<'_>) -> bool {
     matches!(change.transition.column, Column::Ring(_))
 }
 
-/// Returns the election of the leader that acts last, and that of a later leader.
-fn elections(failure: &Failure<'_>, central: &[Place]) -> Vec<Place> {
+/// Numbers the event in which a node decides on a result, instead of the one in which the client
+/// receives it. The culprit has both.
+fn number_answers(failure: &Failure<'_>, chosen: &mut Chosen) {
+    for (index, operation) in failure.operations.iter().enumerate() {
+        let Some(end) = operation.to.filter(|end| *end < failure.shown && operation.fate == Fate::Ok) else { continue };
+        let Some(answer) = failure.sender(end).filter(|answer| chosen.contains_key(answer)) else { continue };
+        if operation.part != Some(Part::Culprit) && !chosen[&answer].contains(&Reason::Served(index)) {
+            chosen.entry(end).or_default().retain(|reason| *reason != Reason::Returned(index));
+            add(chosen, answer, Reason::Answered(index));
+        }
+    }
+}
+
+/// Returns the campaign and the election of the leader that acts last, or of a later leader.
+fn election(failure: &Failure<'_>, central: &[Place]) -> Vec<Step> {
     let recording = failure.recording;
     let Some(&last) = central.first() else { return Vec::new() };
-    let elected = |lane: LaneAt| {
-        let own = recording.changes.iter().rev().filter(|it| it.event <= last && failure.lane(it.event) == lane);
-        own.into_iter().find(|change| elects(recording, change)).map(|change| change.event)
-    };
     let lane = failure.lane(last);
     let leads = failure.state(lane, "role", last) == Some("leader");
-    lanes::successor(failure, lane, last).or(leads.then_some(lane)).and_then(elected).into_iter().collect()
+    let leader = lanes::successor(failure, lane, last).or(leads.then_some(lane));
+    let own = recording.changes.iter().rev().filter(|it| it.event <= last && Some(failure.lane(it.event)) == leader);
+    let mut earlier = own.skip_while(|change| !elects(recording, change)).peekable();
+    let elected = earlier.peek().map(|change| (change.event, Reason::Elected));
+    let campaign = earlier.find(|change| recording.fields.word(change.field) == "epoch");
+    elected.into_iter().chain(campaign.map(|change| (change.event, Reason::Prepares))).collect()
+}
+
+/// Returns a milestone of each node that becomes a replica of the key without its disputed value.
+/// Of those during the change of the ring, the rarest marks the end of the transfer.
+fn takeovers(failure: &Failure<'_>, dispute: &Dispute<'_>) -> Vec<Place> {
+    let recording = failure.recording;
+    let Some(moved) = dispute.changes.iter().find(|change| is_ring(change)) else { return Vec::new() };
+    let end = moved.transition.event;
+    let rings = moved.transition.column.transitions(failure, end);
+    let takeover = |lane: LaneAt| {
+        let is_replica = |ring: &&Transition<'_>| {
+            ring.after.content().is_some_and(|ring| ring.value.split(' ').any(|name| name == failure.name(lane)))
+        };
+        let own = rings.iter().rev().filter(|ring| ring.lane == lane);
+        let begin = own.take_while(is_replica).last().filter(|ring| ring.before.content().is_some())?.event;
+        let events = failure.before(lane, Place(end.0 + 1)).take_while(|place| *place >= begin);
+        let milestones = Vec::from_iter(events.filter(|it| recording.event(*it).detail.contains("\"reached ")));
+        let label = |place: &Place| recording.event(*place).label;
+        milestones.iter().copied().min_by_key(|one| milestones.iter().filter(|it| label(it) == label(one)).count())
+    };
+    let holds = |lane: &LaneAt| {
+        dispute.changes.iter().any(|it| !is_ring(it) && it.transition.lane == *lane && it.transition.event <= end)
+    };
+    let lanes = (0..recording.lanes.len() as u32).map(LaneAt).filter(|lane| !holds(lane));
+    lanes.filter_map(takeover).take(EACH - 1).collect()
 }
 
 /// Returns the operator's command that led to the ring on which the key has moved.

@@ -5,6 +5,7 @@
 //! - [`dispute`] finds the subject of the violation, and its changes in each [`mod@column`].
 //! - [`selection`] numbers the [`decisive`] events, each with its reason: those that the violation
 //!   names, the [`history`] of its subject, and the faults on which they [depend](dependence).
+//! - [`stall`] does the same for a lack of progress.
 //! - [`figure`] draws that history in a few [`frames`]; [`narration`] describes its changes.
 //! - [`acknowledgement`] finds a response that has vouched for a lost write.
 //! - [`ranking`] fills the remaining rows with the events that are causally closest to these
@@ -34,6 +35,7 @@ mod rows;
 mod selection;
 mod senders;
 mod shorten;
+mod stall;
 mod steps;
 mod summary;
 #[cfg(test)]
@@ -56,6 +58,7 @@ use figure::Figure;
 pub(crate) use lanes::Lifeline;
 pub(crate) use requests::Request;
 pub use requests::suspects_json;
+use stall::Stall;
 pub(crate) use summary::Summary;
 
 /// Closeness of a decisive event.
@@ -198,6 +201,8 @@ struct Failure<'a> {
     operations: Vec<&'a Operation>,
     /// Whether the nodes host replication groups, whose records are in envelopes.
     hosts_groups: bool,
+    /// Whether nodes show several logs. They report the role and the epoch of only one.
+    has_several_logs: bool,
     /// Whether an event without details may have lost them.
     lacks_details: bool,
     ineffective_faults: &'a [Place],
@@ -207,6 +212,7 @@ struct Failure<'a> {
     data: &'a ClusterData,
     senders: &'a BTreeMap<Place, Vec<Place>>,
     dispute: Option<Dispute<'a>>,
+    stall: Option<Stall>,
 }
 
 impl<'a> Failure<'a> {
@@ -227,6 +233,7 @@ impl<'a> Failure<'a> {
             origins: recording.origins(),
             operations,
             hosts_groups,
+            has_several_logs: data.has_several_logs(),
             lacks_details: false,
             ineffective_faults,
             traffic,
@@ -235,9 +242,11 @@ impl<'a> Failure<'a> {
             data,
             senders,
             dispute: None,
+            stall: None,
         };
         failure.acknowledgement = acknowledgement::find(&failure);
         failure.dispute = Dispute::find(&failure);
+        failure.stall = Stall::find(&failure);
         Some(failure)
     }
 

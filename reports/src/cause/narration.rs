@@ -1,6 +1,6 @@
 //! Sentences about the changes of the disputed data.
 
-use super::column::{Column, Content, Held, Stage};
+use super::column::{Column, Content, Held, Stage, Transition, synced_until};
 use super::contents::cut;
 use super::dispute::{ChangeKind, DataChange};
 use super::{Failure, writes};
@@ -20,7 +20,7 @@ pub(super) fn listed(names: &[&str]) -> String {
 
 /// Describes a value without its column: `term 2 (no-op)`, `7 (version 2@n1)`.
 pub(super) fn value(failure: &Failure<'_>, content: Content<'_>) -> String {
-    let (epoch, value) = (failure.data.epoch_name(), cut(content.value, MAX_VALUE));
+    let (epoch, value) = (failure.recording.epoch_name(), cut(content.value, MAX_VALUE));
     let word = if epoch == "epoch" { "version" } else { epoch };
     match content.version {
         None => format!("{epoch} {} ({value})", content.epoch),
@@ -32,7 +32,7 @@ pub(super) fn value(failure: &Failure<'_>, content: Content<'_>) -> String {
 
 /// Describes a value in its column: `index 7 of term 2 (no-op)`, `k1 = 7 (version 2@n1)`.
 fn placed(failure: &Failure<'_>, column: Column, content: Content<'_>) -> String {
-    let (epoch, version) = (failure.data.epoch_name(), content.version.unwrap_or_default());
+    let (epoch, version) = (failure.recording.epoch_name(), content.version.unwrap_or_default());
     match column {
         Column::Field("vote") => format!("its vote for {version} in {epoch} {}", content.epoch),
         Column::Field(_) => format!("its promise for {epoch} {version}"),
@@ -48,7 +48,9 @@ fn placed(failure: &Failure<'_>, column: Column, content: Content<'_>) -> String
 pub(super) fn actor(failure: &Failure<'_>, lane: LaneAt, event: Place) -> String {
     let (node, state) = (failure.name(lane), |field| failure.state(lane, field, event));
     match (state("role"), state("epoch")) {
-        (Some("leader"), Some(epoch)) => format!("{node}, leader of {} {epoch},", failure.data.epoch_name()),
+        (Some("leader"), Some(epoch)) if !failure.has_several_logs => {
+            format!("{node}, leader of {} {epoch},", failure.recording.epoch_name())
+        }
         _ => node.to_owned(),
     }
 }
@@ -62,13 +64,18 @@ pub(super) fn predicate(failure: &Failure<'_>, change: &DataChange<'_>) -> Strin
     match (kind, column) {
         (ChangeKind::Lose, _) => {
             let older = after.map(|older| format!(", and is back at {}", value(failure, older)));
-            format!("{} {what}{}", if is_restart { "restarts without" } else { "removes" }, older.unwrap_or_default())
+            let verb = if is_restart { "restarts without" } else { "removes" };
+            let synced = if is_restart && was_synced(failure, change) { ", which it had synced" } else { "" };
+            format!("{verb} {what}{synced}{}", older.unwrap_or_default())
         }
         (ChangeKind::Commit, _) => format!("commits {what}"),
         (_, Column::Ring(_)) => format!("adopts {what}"),
+        _ if is_restart && failure.before(transition.lane, transition.event).next().is_none() => {
+            format!("starts with {what}")
+        }
         _ if is_restart => format!("restarts with {what}"),
         _ => {
-            let (epoch, old) = (failure.data.epoch_name(), before);
+            let (epoch, old) = (failure.recording.epoch_name(), before);
             let (action, old) = match column {
                 Column::Field("vote") => (
                     format!("votes for {version} in {epoch} {}", content.epoch),
@@ -83,6 +90,21 @@ pub(super) fn predicate(failure: &Failure<'_>, change: &DataChange<'_>) -> Strin
             format!("{action}{replaced}{}", if is_volatile(failure, change) { ", without a disk write" } else { "" })
         }
     }
+}
+
+/// Returns whether a node had written and synced a value before the restart that loses it.
+fn was_synced(failure: &Failure<'_>, loss: &DataChange<'_>) -> bool {
+    let Transition { lane, column, event: restart, .. } = loss.transition;
+    let earlier = failure.dispute.iter().flat_map(|dispute| &dispute.changes).rev();
+    let mut stores = earlier.filter(|it| matches!(it.kind, ChangeKind::Create | ChangeKind::Copy));
+    let is_it = |it: &&DataChange<'_>| {
+        (it.transition.lane, it.transition.column, it.content) == (lane, column, loss.content)
+            && it.transition.event < restart
+    };
+    stores.find(is_it).is_some_and(|store| {
+        writes(failure.recording.event(store.transition.event))
+            && Some(store.transition.event) <= synced_until(failure, lane, Place(restart.0 - 1))
+    })
 }
 
 /// Returns whether a node stores a value only in memory. An event whose details were dropped may
@@ -104,4 +126,12 @@ pub(super) fn event(failure: &Failure<'_>, changes: &[&DataChange<'_>]) -> Optio
         predicates.push(if is_same { "commits it".to_owned() } else { predicate(failure, change) });
     }
     Some(format!("{} {}", actor(failure, first.transition.lane, first.transition.event), predicates.join(" and ")))
+}
+
+/// Names the last progress before a stall.
+pub(super) fn last_progress(failure: &Failure<'_>) -> String {
+    match failure.stall.as_ref().and_then(|stall| stall.node) {
+        Some(node) => format!("the last commit of {}", failure.name(node)),
+        None => "the last successful write".to_owned(),
+    }
 }

@@ -85,7 +85,7 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
     chosen.keys().for_each(|place| discount(&mut candidates, &Candidate::new(failure, *place, 0)));
     let numbered = chosen.values().filter(|reasons| !reasons.is_empty()).count();
     // With a subject, its history has all the numbers.
-    let numbers = failure.dispute.is_none();
+    let numbers = failure.dispute.is_none() && failure.stall.is_none();
     let mut steps = usize::from(numbers) * STEPS.saturating_sub(numbered).clamp(RANKED_STEPS.0, RANKED_STEPS.1);
     let mut spare = numbers; // One more number, for something that happens only once.
     let (mut replication, mut context) = (0, Vec::new());
@@ -134,6 +134,7 @@ fn candidates(
     let mut ranks: Vec<(u64, Place)> = (0..failure.shown.0)
         .map(Place)
         .filter(|place| !chosen.contains_key(place))
+        .filter(|place| failure.stall.as_ref().is_none_or(|stall| stall.concerns(failure.recording.event(*place))))
         .map(|place| (information.rank(place, closeness[place.0 as usize]), place))
         .filter(|(rank, _)| *rank > 0)
         .collect();
@@ -185,7 +186,7 @@ fn closeness(failure: &Failure<'_>, chosen: &Chosen) -> Vec<u64> {
         close[place.0 as usize] = if reasons.iter().any(central) { FULL } else { FULL * 4 / 5 };
     }
     // No single event shows a lack of progress: what matters is what every node keeps doing.
-    if failure.violation.signature.starts_with("liveness") {
+    if failure.violation.signature.starts_with("liveness") && failure.stall.is_none() {
         for lane in
             (0..recording.lanes.len() as u32).map(LaneAt).filter(|lane| recording.lane(*lane).kind == LaneKind::Node)
         {

@@ -283,7 +283,7 @@ pub(super) fn changes(failure: &Failure<'_>, place: Place) -> Vec<String> {
             };
             groups.map(group).collect::<Vec<_>>().join(", ")
         }
-        ("epoch", _) => recording.told(change).replacen("epoch", failure.data.epoch_name(), 1),
+        ("epoch", _) => recording.told(change).replacen("epoch", failure.recording.epoch_name(), 1),
         _ => cut(&recording.told(change), EFFECT),
     };
     changes.iter().filter(|change| !implied(change)).map(describe).collect()

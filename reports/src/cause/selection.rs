@@ -18,6 +18,10 @@ pub(super) fn find(failure: &Failure<'_>) -> Chosen {
         history::choose(failure, dispute, &mut chosen);
         return chosen;
     }
+    if let Some(stall) = &failure.stall {
+        stall.choose(failure, &mut chosen);
+        return chosen;
+    }
     let places: Vec<Place> = chosen.keys().copied().collect();
     let faults = match failure.recording.about.protocol == "program" {
         true => decisive::program_faults(failure, first, &Vec::from_iter(places.iter().map(|it| failure.lane(*it)))),

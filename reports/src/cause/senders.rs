@@ -6,6 +6,9 @@ use super::decisive::{Chosen, Reason, quorum};
 use super::{Failure, effects, writes};
 use crate::recording::{LaneKind, Place};
 
+/// A hosted crate handles one message in at most this many further events.
+const RESUMPTIONS: usize = 4;
+
 /// Returns each offending message with the event that sent it.
 pub(super) fn find(failure: &Failure<'_>, chosen: &Chosen) -> Vec<(Place, Place)> {
     let recording = failure.recording;
@@ -36,6 +39,13 @@ pub(super) fn of_events(failure: &Failure<'_>, events: &[Place]) -> impl Iterato
     messages.into_iter().filter_map(|message| Some((message, sender(failure, message)?)))
 }
 
+/// Returns the message of an event with its sender, the message of that sender with its own, and so
+/// on.
+pub(super) fn chain(failure: &Failure<'_>, event: Place) -> impl Iterator<Item = (Place, Place)> {
+    let link = |message: Place| Some((message, sender(failure, message)?));
+    std::iter::successors(link(event), move |(_, by)| link(*by))
+}
+
 /// Returns the events whose handlers sent the messages of an event. They precede a sync.
 pub(super) fn handlers(failure: &Failure<'_>, sent: Place) -> impl Iterator<Item = Place> {
     failure.senders.get(&sent).into_iter().flatten().copied().chain([sent])
@@ -51,9 +61,22 @@ fn is_cited(failure: &Failure<'_>, message: Place) -> bool {
     cited.any(|cited| numbers(&own).any(|one| one == cited) && numbers(&last).all(|one| one != cited))
 }
 
+/// Returns the event that began the work of a task which resumes after a sync, or at once.
+pub(super) fn trigger(failure: &Failure<'_>, place: Place) -> Place {
+    let resumes = |place: &Place| {
+        let event = failure.recording.event(*place);
+        let cause = event.cause.filter(|cause| failure.lane(*cause) == event.lane)?;
+        let is_immediate = failure.kind(*place) == "timer" && failure.recording.event(cause).at == event.at;
+        (is_immediate || failure.kind(*place) == "synced").then_some(cause)
+    };
+    // One sync follows another while a task is busy, and the first then says little.
+    std::iter::successors(Some(place), resumes).take(RESUMPTIONS + 1).last().unwrap_or(place)
+}
+
 /// Returns the event that decided to send a message, which may then have waited for a sync.
 fn sender(failure: &Failure<'_>, message: Place) -> Option<Place> {
     let recording = failure.recording;
+    let message = trigger(failure, message);
     if !matches!(failure.kind(message), "message" | "own") || recording.event(message).detail.contains("\"packet\":") {
         return None;
     }

@@ -1,8 +1,10 @@
 //! Numbers the decisive events, and says why each is decisive.
 
+use shaketable_sim::sort::CompactSort;
+
 use super::contents::{body, cut, record};
 use super::decisive::{Chosen, Reason, unsynced};
-use super::{Annotations, Failure, Mark, Row, effects, faults, lanes, narration, rounded, rows};
+use super::{Annotations, Failure, Mark, Row, effects, faults, lanes, narration, rounded, rows, senders};
 use crate::recording::{Fate, LaneAt, Operation, Part, Place, Stop};
 
 /// Maximum length of a description that repeats a row, in characters.
@@ -28,17 +30,25 @@ impl<'a> Steps<'a> {
     /// The number and the explanation of a row, if it is decisive.
     pub(super) fn of(&self, row: &Row) -> Option<(usize, String)> {
         let reasons = self.slice.get(&row.event).filter(|reasons| !reasons.is_empty())?;
-        // The change of the data comes first.
-        let changes = reasons.contains(&Reason::Changed);
-        let others = reasons.iter().filter(|reason| **reason != Reason::Changed);
-        let told = changes.then_some(&Reason::Changed).into_iter().chain(others);
-        let mut sentences: Vec<String> = told.filter_map(|reason| self.why(*reason, row)).collect();
+        // The change of the data comes first, and the meaning of the event last.
+        let (changes, mut told) = (reasons.contains(&Reason::Changed), reasons.clone());
+        told.compact_sort_by_key(|reason| (*reason != Reason::Changed, *reason == Reason::Conflict));
+        let mut sentences: Vec<String> = told.iter().filter_map(|reason| self.why(*reason, row)).collect();
         // These reasons say what an event means, but not what happened in it.
-        let is_abstract =
-            |reason: &Reason| matches!(reason, Reason::Violation | Reason::Conflict | Reason::Ranked | Reason::Sent(_));
+        let is_abstract = |reason: &Reason| {
+            matches!(reason, Reason::Violation | Reason::Conflict | Reason::Ranked | Reason::Sent(_))
+                || matches!(reason, Reason::Prepares | Reason::LastProgress | Reason::Recurs(_))
+        };
         let violates = reasons.contains(&Reason::Violation);
         if reasons.iter().all(is_abstract) || violates && !changes && reasons.contains(&Reason::Elected) {
             sentences.insert(0, self.action(row, if violates { 2 * BRIEF } else { BRIEF }));
+        }
+        if let Some(Reason::Recurs(count @ 2..)) = reasons.iter().find(|reason| matches!(reason, Reason::Recurs(_))) {
+            let unit = if self.failure.kind(row.event) == "request" { "requests to this node" } else { "times" };
+            sentences[0] = format!("{count} {unit} after the heal: {}", sentences[0]);
+        }
+        if let Some(copy) = self.redelivered(row.event) {
+            sentences.insert(0, copy);
         }
         if violates {
             let violation = self.failure.violation;
@@ -56,12 +66,15 @@ impl<'a> Steps<'a> {
         let event = failure.recording.event(row.event);
         let node = failure.name(event.lane);
         Some(match reason {
-            Reason::Violation | Reason::Ranked => return None,
+            Reason::Violation | Reason::Ranked | Reason::Prepares | Reason::Recurs(_) => return None,
+            Reason::LastProgress => format!("This is {}", narration::last_progress(failure)),
+            Reason::Answered(index) => self.answered(failure.operations[index], row),
             Reason::Conflict if row.event == failure.shown => return None,
             Reason::Conflict => {
                 let conflicts = self.annotations.conflicts.iter().filter(|(number, _)| *number == event.number);
                 let what: Vec<&str> = conflicts.map(|(_, what)| what.as_str()).collect();
-                let is_told = self.slice[&row.event].contains(&Reason::Changed);
+                let is_told =
+                    self.slice[&row.event].iter().any(|it| matches!(it, Reason::Changed | Reason::Answered(_)));
                 let what =
                     if what.is_empty() || is_told { String::new() } else { format!(": {node} {}", what.join(" and ")) };
                 format!("The violation conflicts with this event{what}")
@@ -96,18 +109,28 @@ impl<'a> Steps<'a> {
             Reason::Elected if row.event == failure.shown => return None,
             Reason::Elected => {
                 let epoch = failure.state(event.lane, "epoch", row.event).filter(|epoch| *epoch != "0");
-                let word = failure.data.epoch_name();
+                let word = failure.recording.epoch_name();
                 format!("{node} becomes leader{}", epoch.map(|epoch| format!(" of {word} {epoch}")).unwrap_or_default())
             }
         })
     }
 
+    /// Describes the message of an event, if a fault has redelivered it.
+    fn redelivered(&self, place: Place) -> Option<String> {
+        let (failure, recording) = (self.failure, self.failure.recording);
+        let (event, line) = (recording.event(place), failure.line(place));
+        recording.faults.iter().find(|band| faults::redelivers(recording, band, place))?;
+        let (message, sent) = (line["msg"].as_str()?, rounded(recording.event(event.cause?).at));
+        Some(format!("The {message} ({}) of {sent} is redelivered", body(&line, BRIEF / 3)).replace(" ()", ""))
+    }
+
     /// The message or command on which a node changes its data.
     fn occasion(&self, row: &Row) -> String {
-        let line = self.failure.line(row.event);
+        let trigger = senders::trigger(self.failure, row.event);
+        let line = self.failure.line(trigger);
         let (message, contents) = (line["msg"].as_str().unwrap_or_default(), body(&line, BRIEF / 2));
         let message = if contents.is_empty() { message.to_owned() } else { format!("{message} ({contents})") };
-        match (self.failure.kind(row.event), row.from) {
+        match (self.failure.kind(trigger), self.failure.recording.event(trigger).from) {
             ("message", Some(from)) => format!(", on {message} from {}", self.failure.name(from)),
             ("command", _) => format!(", on the command {}", line["command"].as_str().unwrap_or_default()),
             _ => String::new(),
@@ -130,6 +153,9 @@ impl<'a> Steps<'a> {
             _ if row.effects.is_empty() || row.label == "log" => return cut(&row.text, longest),
             ("message", Some(from)) => format!("{node} receives {message} from {}", failure.name(from)),
             ("own", _) => format!("{node} handles its own {message}"),
+            ("timer", _) if senders::trigger(failure, row.event) != row.event => {
+                format!("{node} resumes its work{}", self.occasion(row).trim_start_matches(','))
+            }
             _ => row.text.clone(),
         };
         let writes = super::writes(event);
@@ -166,7 +192,8 @@ impl<'a> Steps<'a> {
     }
 
     fn sent(&self, node: &str, message: Place) -> String {
-        let (event, line) = (self.failure.recording.event(message), self.failure.line(message));
+        let (event, line) =
+            (self.failure.recording.event(message), self.failure.line(senders::trigger(self.failure, message)));
         let (name, contents) = (line["msg"].as_str().unwrap_or("message"), body(&line, BRIEF / 3));
         let contents = if contents.is_empty() { contents } else { format!(" ({contents})") };
         let when = match self.slice.get(&message) {
@@ -210,6 +237,15 @@ impl<'a> Steps<'a> {
         }
     }
 
+    fn answered(&self, operation: &Operation, row: &Row) -> String {
+        let node = narration::actor(self.failure, self.failure.lane(row.event), row.event);
+        let answer = operation.answer.as_deref().unwrap_or_default();
+        let sentence = format!("{node} answers {} {} with {answer}", operation.id, operation.asked);
+        // The sentence about a change has already named the message.
+        let is_told = self.slice[&row.event].contains(&Reason::Changed);
+        cut(&sentence, BRIEF) + &if is_told { String::new() } else { self.occasion(row) }
+    }
+
     fn served(&self, operation: &Operation, place: Place) -> String {
         let (failure, recording) = (self.failure, self.failure.recording);
         let lane = recording.event(place).lane;
@@ -236,7 +272,7 @@ impl<'a> Steps<'a> {
         let newer = lanes::successor(failure, lane, place);
         let node = failure.name(lane);
         if let Some(((old, new), other)) = newer.and_then(|other| Some((epoch(lane).zip(epoch(other))?, other))) {
-            let (word, other) = (failure.data.epoch_name(), failure.name(other));
+            let (word, other) = (failure.recording.epoch_name(), failure.name(other));
             return format!(". {node} still acts as leader of {word} {old}, but {other} leads {word} {new}");
         }
         let Some(role) = failure.state(lane, "role", place).filter(|role| *role != "peer") else {
@@ -244,8 +280,9 @@ impl<'a> Steps<'a> {
         };
         // A program reports only its role and epoch.
         let shown = if failure.recording.about.protocol == "program" { usize::from(epoch(lane) > Some(0)) } else { 4 };
-        let field =
-            |name: &&str| Some(format!(", {} {}", failure.data.field_name(name), failure.state(lane, name, place)?));
+        let field = |name: &&str| {
+            Some(format!(", {} {}", failure.recording.fields.displayed(name), failure.state(lane, name, place)?))
+        };
         let state: String = ["epoch", "commit", "applied", "last"].iter().take(shown).filter_map(field).collect();
         format!(". {node} is {role}{state}")
     }

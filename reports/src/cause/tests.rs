@@ -255,3 +255,8 @@ fn alternatives_are_listed_with_one_conjunction() {
     assert_eq!([list(&["1"]), list(&["1", "2"]), list(&["1", "2", "3"])], ["1", "1 or 2", "1, 2 or 3"]);
     assert_eq!(list(&["[]", "[1, 2]", "[2]"]), "[]; [1, 2] or [2]");
 }
+
+#[test]
+fn the_faults_of_disks_exist() {
+    assert!(super::faults::DISK.iter().all(|name| super::faults::built_in(name).is_some()));
+}

@@ -149,7 +149,7 @@ impl<'r> View<'r> {
     pub(super) fn new_state(&self, place: Place) -> Option<String> {
         let told = |(field, value): (&str, &str)| match value {
             "" => format!("no {field}"),
-            _ => format!("{field} {value}"),
+            _ => format!("{} {value}", self.recording.fields.displayed(field)),
         };
         let changes: Vec<String> = self.changes(place).map(told).collect();
         (!changes.is_empty()).then(|| changes.join(", "))

@@ -55,7 +55,7 @@ pub(super) fn run<'a>(
         "labels": recording.labels.words(),
         "details": texts,
         "fields": recording.fields.words(),
-        "epochName": annotations.data.epoch_name(),
+        "epochName": recording.epoch_name(),
         "values": recording.values.words(),
         "faults": faults(recording),
         "down": down(recording),

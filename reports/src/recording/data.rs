@@ -10,7 +10,6 @@ use super::{Name, Place, Table};
 /// The data of all nodes in a run. An edit belongs to the node of its event.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ClusterData {
-    epoch_name: Option<String>,
     /// The names of logs and tables, keys, versions and values.
     pub(crate) words: Table,
     /// In the order of their events.
@@ -59,15 +58,17 @@ pub(crate) struct RingVersion {
     pub(crate) placements: BTreeMap<Name, (u16, String)>,
 }
 
-impl ClusterData {
-    /// Returns the protocol's word for an epoch.
-    pub(crate) fn epoch_name(&self) -> &str {
-        self.epoch_name.as_deref().unwrap_or("epoch")
-    }
+/// Returns the protocol's word for an epoch, if the list `data` of an event begins with it.
+pub(super) fn epoch_name(list: &str) -> Option<String> {
+    let first = serde_json::from_str(json::items(list).next()?).ok()?;
+    if let Update::EpochName(word) = first { Some(word) } else { None }
+}
 
-    /// Returns the name under which a field of a node's state is displayed.
-    pub(crate) fn field_name<'a>(&'a self, field: &'a str) -> &'a str {
-        if field == "epoch" { self.epoch_name() } else { field }
+impl ClusterData {
+    pub(crate) fn has_several_logs(&self) -> bool {
+        let log = |(_, edit): &(Place, Edit)| if let Edit::Bounds { log, .. } = edit { Some(*log) } else { None };
+        let mut logs = self.edits.iter().filter_map(log);
+        logs.next().is_some_and(|first| logs.any(|log| log != first))
     }
 
     /// Reads the list `data` of an event. `place` finds an event by its number. Unknown items are
@@ -93,7 +94,7 @@ impl ClusterData {
             }
             Update::Ring(ring) => return (ring < self.rings.len()).then_some(Edit::Ring(ring)),
             Update::Synced(event) => return place(event).map(Edit::Synced),
-            Update::EpochName(name) => self.epoch_name = Some(name),
+            Update::EpochName(_) => {}
             Update::NewRing(ring) => self.rings.push(RingVersion { ring, placements: BTreeMap::new() }),
             Update::Placement(ring, key, position, replicas) => {
                 self.rings.get_mut(ring)?.placements.insert(self.words.name(&key), (position, replicas.join(" ")));

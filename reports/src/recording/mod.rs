@@ -299,12 +299,17 @@ impl Recording {
 
     /// Describes a change in a few words: `commit 2 → 3`.
     pub fn told(&self, change: &Change) -> String {
-        let field = self.fields.word(change.field);
+        let field = self.fields.displayed(self.fields.word(change.field));
         match self.before_and_after(change) {
             (Some(was), "") => format!("{field} {was} → gone"),
             (Some(was), now) => format!("{field} {was} → {now}"),
             (None, now) => format!("{field} {now}"),
         }
+    }
+
+    /// Returns the protocol's word for an epoch.
+    pub(crate) fn epoch_name(&self) -> &str {
+        self.fields.displayed("epoch")
     }
 
     /// The messages of an event that the network lost.

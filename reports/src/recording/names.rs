@@ -11,6 +11,8 @@ pub struct Name(pub u32);
 pub struct Table {
     words: Vec<String>,
     numbers: BTreeMap<String, Name>,
+    /// A text, and the one that readers see instead.
+    synonym: Option<(&'static str, String)>,
 }
 
 impl Table {
@@ -33,6 +35,15 @@ impl Table {
     /// Returns the text with this number.
     pub fn word(&self, name: Name) -> &str {
         &self.words[name.0 as usize]
+    }
+
+    pub(crate) fn set_synonym(&mut self, word: &'static str, displayed: String) {
+        self.synonym = Some((word, displayed));
+    }
+
+    /// Returns a text as it is displayed. Raft calls the field `epoch` a term.
+    pub(crate) fn displayed<'a>(&'a self, word: &'a str) -> &'a str {
+        self.synonym.as_ref().filter(|(known, _)| *known == word).map_or(word, |(_, displayed)| displayed)
     }
 
     /// All texts, by number.

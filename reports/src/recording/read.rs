@@ -203,6 +203,9 @@ impl Reader {
         if self.depth >= Depth::States {
             self.state(line, lane, place);
         }
+        if self.depth >= Depth::States && kind == "boot" {
+            self.epoch_name(line);
+        }
         if self.depth == Depth::All {
             self.data(line, place);
         }

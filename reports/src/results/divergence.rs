@@ -78,7 +78,7 @@ fn leaders(run: &Recording, common: usize, until: Instant) -> Vec<String> {
         };
         epochs.extend(now("epoch").map(|epoch| (lane, epoch)));
         if now("role") == Some("leader") && place as usize >= common && at <= until {
-            let epoch = epochs.get(&lane).map_or(String::new(), |epoch| format!(" in epoch {epoch}"));
+            let epoch = epochs.get(&lane).map_or(String::new(), |epoch| format!(" in {} {epoch}", run.epoch_name()));
             led.push(format!("{}{epoch}", run.lane(lane).name));
         }
     }

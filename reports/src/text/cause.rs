@@ -100,7 +100,8 @@ fn draw(
     (columns, style): (usize, Style),
     lines: &dyn Fn(&Row, usize) -> Vec<String>,
 ) -> String {
-    let margin = NUMBER + TIME + 1;
+    let time_width = rows.iter().map(|row| row.time.len() + 1).fold(TIME, usize::max);
+    let margin = NUMBER + time_width + 1;
     let lane_width = (columns.saturating_sub(margin + 1 + TEXT.0) / lanes.len().max(1)).clamp(LANE.0, LANE.1);
     let diagram = Diagram { lanes, lane_width };
     let room = columns.saturating_sub(margin + 1 + lanes.len() * lane_width).max(TEXT.1);
@@ -115,7 +116,7 @@ fn draw(
         let (tint, number) = (if row.step.is_some() { Tint::None } else { Tint::Faint }, format!("{number:>NUMBER$}"));
         for (index, line) in lines.iter().enumerate() {
             let left = match index {
-                0 => format!("{}{:>TIME$} {}", style.paint(Tint::Strong, &number), row.time, diagram.marked(row)),
+                0 => format!("{}{:>time_width$} {}", style.paint(Tint::Strong, &number), row.time, diagram.marked(row)),
                 _ => format!("{:margin$}{}", "", diagram.lifelines(row).into_iter().collect::<String>()),
             };
             text += &format!("{left} {}\n", style.paint(tint, line));

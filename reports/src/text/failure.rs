@@ -18,6 +18,9 @@ use crate::text::{Style, Tint, counted, grouped, visible};
 pub const BEYOND_ASSUMPTIONS: &str =
     "to treat such runs as violations, add `--set check.beyond-assumptions=true`, or that key to the scenario";
 
+/// The report of a run with more events offers to shrink it.
+const LONG_RUN: u64 = 1_000;
+
 /// The blocks of one scenario. There are none if it is as expected, unless it ran `alone`.
 pub(crate) fn blocks(scenario: &Tested, alone: bool, style: Style) -> Vec<Block> {
     let mut blocks = Vec::new();
@@ -100,6 +103,11 @@ fn violation(scenario: &Tested, meaning: Meaning, found: &Found, style: Style) -
     block.lines("counterexample", &example.story);
     block.faults(&example.faults);
     block.reproduce(&example.reproduce);
+    // Only the `replay` of a seed has a matching `shrink`: a case is already short.
+    let replay = example.reproduce.split_once(" replay ").filter(|(_, arguments)| arguments.contains(" --seed "));
+    if let Some((program, arguments)) = replay.filter(|_| example.events > LONG_RUN && scenario.protocol != "program") {
+        block.shrink(&format!("{program} shrink {arguments}"));
+    }
     example.page.iter().for_each(|page| block.page(page));
     block
 }

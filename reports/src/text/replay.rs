@@ -70,7 +70,8 @@ pub fn brief_replay(
     }
     let title = explanation.figure.iter().map(|figure| &figure.title).find(|title| !title.is_empty());
     title.iter().for_each(|title| head.line("disputed", &visible(title)));
-    let is_repeated = |line: &String| title.is_some() && Subject::in_story(std::slice::from_ref(line)).is_some();
+    let is_repeated =
+        |line: &String| explanation.figure.is_some() && Subject::in_story(std::slice::from_ref(line)).is_some();
     head.lines("details", &Vec::from_iter(details.iter().filter(|line| !is_repeated(line)).cloned()));
     let figure = explanation.figure.as_ref().map(|figure| super::figure::figure(figure, columns, style) + "\n");
     let (head, summary) = (head.text(), RunSummary::new(Some(recording), annotations.availability.clone()));

@@ -72,6 +72,12 @@ impl Block {
         self.fitted += &line;
     }
 
+    pub(crate) fn shrink(&mut self, command: &str) {
+        let line = format!("shrink:    {command}\n");
+        self.text += &line;
+        self.fitted += &line;
+    }
+
     pub(crate) fn page(&mut self, path: &str) {
         self.page = Some(path.to_owned());
     }

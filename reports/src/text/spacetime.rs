@@ -283,7 +283,11 @@ impl<'a> Picture<'a> {
         let told = |change: &&Change| recording.fields.word(change.field) != "leader" || !changes.iter().any(leads);
         let told = changes.iter().filter(told).take(CHANGES_MAX).map(|change| {
             let (field, value) = (recording.fields.word(change.field), recording.values.word(change.value));
-            if field == "role" { format!("becomes {value}") } else { format!("{field} {value}") }
+            if field == "role" {
+                format!("becomes {value}")
+            } else {
+                format!("{} {value}", recording.fields.displayed(field))
+            }
         });
         let effects = line.get("effects").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
         let reached = effects.iter().filter_map(|effect| effect.as_str()?.strip_prefix("reached "));

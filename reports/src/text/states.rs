@@ -47,7 +47,7 @@ pub fn states(recording: &Recording, at: Place, columns: usize, style: Style) ->
     let fields = fields(recording, &states, columns);
     let cell = |text: &str, tint| Cell { text: text.to_owned(), tint };
     let mut rows = vec![vec![cell("", Tint::None)]];
-    rows[0].extend(fields.iter().map(|field| cell(recording.fields.word(*field), Tint::Faint)));
+    rows[0].extend(fields.iter().map(|field| cell(heading(recording, *field), Tint::Faint)));
     for (lane, state) in states.iter() {
         let tint = if is_down(*lane) { Tint::Faint } else { Tint::None };
         let name = &recording.lane(*lane).name;
@@ -60,6 +60,10 @@ pub fn states(recording: &Recording, at: Place, columns: usize, style: Style) ->
         rows.push(row);
     }
     if fields.is_empty() { String::new() } else { table(&rows, style) }
+}
+
+fn heading(recording: &Recording, field: Name) -> &str {
+    recording.fields.displayed(recording.fields.word(field))
 }
 
 fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
@@ -98,7 +102,7 @@ fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
 fn fields(recording: &Recording, states: &Map<LaneAt, Map<Name, Part>>, columns: usize) -> Vec<Name> {
     let mut widest: Map<Name, (bool, usize)> = Map::new();
     for (field, part) in states.values().flat_map(Map::iter) {
-        let (changed, columns) = widest.get_or_insert_with(*field, || (false, width(recording.fields.word(*field))));
+        let (changed, columns) = widest.get_or_insert_with(*field, || (false, width(heading(recording, *field))));
         *changed |= part.changed;
         *columns = width(&part.text).max(*columns);
     }

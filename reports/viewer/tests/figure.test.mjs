@@ -1,13 +1,14 @@
 // The figure of a failure and the Cluster tab, on pages that the program writes.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { Browser, barriers, press, saved } from "./browser.mjs";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+const PROGRAM = process.env.SHAKETABLE_TESTED ? [process.env.SHAKETABLE_TESTED] : ["cargo", "run", "--quiet", "-p", "shaketable", "--"];
 const RUNS = {
   raft: ["scenarios/negative/directed/raft-commits-old-term.toml"],
   paxos: ["scenarios/negative/directed/paxos-picks-any-accepted-value.toml"],
@@ -20,7 +21,7 @@ const RUNS = {
 let browser;
 before(async () => {
   browser = await Browser.launch();
-  const [program, ...prefix] = process.env.SHAKETABLE_TESTED ? [process.env.SHAKETABLE_TESTED] : ["cargo", "run", "--quiet", "-p", "shaketable", "--"];
+  const [program, ...prefix] = PROGRAM;
   for (const [name, options] of Object.entries(RUNS)) {
     const page = join(browser.folder, `${name}.html`);
     const { stderr } = spawnSync(program, [...prefix, "replay", ...options, "--seed=0", `--page=${page}`], { cwd: ROOT });
@@ -96,4 +97,17 @@ test("every node of a large cluster has a row", async () => {
   const page = await open("large", { hash: "#main=cluster" });
   assert.equal((await cluster(page)).split(", ").length, 50);
   assert.deepEqual([...await misplaced(page), ...page.complaints], []);
+});
+
+test("users' values stay text in the figure and the cluster", async () => {
+  const [program, ...prefix] = PROGRAM;
+  const [trace, html] = ["markup.jsonl", "markup.html"].map((name) => join(browser.folder, name));
+  const { stdout } = spawnSync(program, [...prefix, "replay", ...RUNS.raft, "--seed=0", "--trace=-"], { cwd: ROOT });
+  writeFileSync(trace, String(stdout).replaceAll('"no-op"', '"<i>x</i>&amp;"'));
+  spawnSync(program, [...prefix, "trace", trace, "--as=page", "-o", html], { cwd: ROOT });
+  const page = await open("markup");
+  assert.ok((await page.locator(".picture").first().textContent()).includes("<i>x</i>&amp;"));
+  await press(page, "u");
+  assert.equal(await page.locator("#page i").count(), 0);
+  assert.deepEqual(page.complaints, []);
 });

@@ -206,7 +206,7 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
         let inbox = C::CONNECTED.then(|| ordered_inbox(&io));
         let replica = Replica::recover(store, io.clone()).await;
         let mut node = C::start(config, replica.clone()).await;
-        let mut tick = C::TICK.map(|span| io.sleep(span));
+        let mut tick = C::TICK.map(|span| io.tick(span));
         loop {
             node.work().await;
             let event = {
@@ -234,7 +234,7 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
                 Event::Connection(peer, up) => node.connection(peer, up),
                 Event::Request(request) => replica.serve(&mut node, request),
                 Event::Tick => {
-                    tick = C::TICK.map(|span| io.sleep(span));
+                    tick = C::TICK.map(|span| io.tick(span));
                     node.tick();
                 }
             }

@@ -204,7 +204,16 @@ impl<A: AsyncNode> Io<A> {
     /// Waits this long by the node's own clock, and never less, unless the clock is set meanwhile:
     /// timers do not notice that.
     pub fn sleep(&self, span: Span) -> Waiting<A> {
-        let signal = self.signal(if span == Span::ZERO { Purpose::Yield } else { Purpose::Sleep });
+        self.wait(span, Purpose::Sleep)
+    }
+
+    /// Like [`sleep`](Io::sleep), but traces call the timer `Tick`.
+    pub(crate) fn tick(&self, span: Span) -> Waiting<A> {
+        self.wait(span, Purpose::Tick)
+    }
+
+    fn wait(&self, span: Span, purpose: Purpose) -> Waiting<A> {
+        let signal = self.signal(if span == Span::ZERO { Purpose::Yield } else { purpose });
         self.0.ask(Effect::SetTimer { timer: signal, after: span });
         Waiting { shared: Rc::clone(&self.0), signal }
     }

@@ -302,7 +302,7 @@ impl<A: AsyncNode> Node for Tasks<A> {
     }
 
     fn is_internal(timer: &Signal) -> bool {
-        timer.purpose != Purpose::Sleep
+        matches!(timer.purpose, Purpose::Sync | Purpose::Yield)
     }
 
     fn observe(&self) -> Observation {

@@ -13,6 +13,8 @@ pub struct Signal {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
     Sleep,
+    /// Advances the logical clock of a hosted crate.
+    Tick,
     /// Resumes a task after its sync.
     Sync,
     /// Resumes a task in a new event at the same instant.
@@ -30,6 +32,7 @@ impl fmt::Debug for Signal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.purpose {
             Purpose::Sleep => write!(f, "Sleep({})", self.number),
+            Purpose::Tick => f.write_str("Tick"),
             Purpose::Sync => f.write_str("AfterSync"),
             Purpose::Yield => f.write_str("Resume"),
         }

@@ -19,6 +19,8 @@ pub enum Subject {
     Votes(u64),
     /// The promises for an epoch: the detail `promised` of each node.
     Promises(u64),
+    /// The progress of the node with this name, in a violation of liveness.
+    Node(String),
 }
 
 impl fmt::Display for Subject {
@@ -29,6 +31,7 @@ impl fmt::Display for Subject {
             Subject::Key(key) => write!(f, "key {key}"),
             Subject::Votes(epoch) => write!(f, "votes in election {epoch}"),
             Subject::Promises(epoch) => write!(f, "promises for round {epoch}"),
+            Subject::Node(name) => write!(f, "node {name}"),
         }
     }
 }
@@ -45,6 +48,9 @@ impl Subject {
         let text = story.iter().find_map(|line| line.strip_prefix(PREFIX))?;
         if let Some(key) = text.strip_prefix("key ") {
             return Some(Subject::Key(key.to_owned()));
+        }
+        if let Some(name) = text.strip_prefix("node ") {
+            return Some(Subject::Node(name.to_owned()));
         }
         let number = text.rsplit(' ').next()?.parse().ok()?;
         let numbered = [Subject::Index, Subject::Slot, Subject::Votes, Subject::Promises];

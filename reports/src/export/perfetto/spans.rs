@@ -59,7 +59,7 @@ impl Sheet<'_, '_> {
         let Some(since) = current.since.take().filter(|_| !current.role.is_empty()) else { return };
         let name = match current.epoch.as_str() {
             "" => current.role.clone(),
-            epoch => format!("{}, epoch {epoch}", current.role),
+            epoch => format!("{}, {} {epoch}", current.role, self.view.recording.epoch_name()),
         };
         let row = self.row(node, Of::Spans);
         let args = json!({ "from_ns": since, "to_ns": until.map(Instant::as_nanos) });

@@ -53,6 +53,13 @@ impl Reader {
         *before = after;
     }
 
+    /// Records the protocol's word for an epoch, which precedes the data of the first boot.
+    pub(super) fn epoch_name(&mut self, line: &Object<'_>) {
+        if let Some(word) = line.get("data").and_then(crate::recording::data::epoch_name) {
+            self.recording.fields.set_synonym("epoch", word);
+        }
+    }
+
     /// Records the changes in the data of the node, and the senders of released messages.
     pub(super) fn data(&mut self, line: &Object<'_>, event: Place) {
         if let Some(list) = line.get("data") {

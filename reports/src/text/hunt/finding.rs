@@ -1,5 +1,7 @@
 //! One finding of a hunt in a few lines: the wrong behaviour, the faults, and the replay command.
 
+use shaketable_sim::run::Verdict;
+
 use super::is_to_review;
 use crate::cause::contents::{cut, log_line};
 use crate::cause::{self, Annotations, Weight, faults};
@@ -38,6 +40,12 @@ pub struct Synopsis {
     facts: Vec<(String, String)>,
 }
 
+/// The first line of a panic has only its location, so the message follows.
+fn headline(signature: &str, story: &[String]) -> String {
+    let lines = story.iter().take(if signature.starts_with("panic/") { 2 } else { 1 });
+    Vec::from_iter(lines.map(|line| line.trim())).join(" ")
+}
+
 impl Synopsis {
     /// Describes a failure of programs, for which a hunt stores all that is needed.
     pub fn of_programs(details: &FindingDetails) -> Synopsis {
@@ -53,9 +61,22 @@ impl Synopsis {
         Synopsis { headline, faults, facts: trial.chain(lines.map(fact)).collect() }
     }
 
+    /// Describes a violation without its trace, and so only counts the faults.
+    #[doc(hidden)]
+    pub fn of_verdict(verdict: &Verdict, faults: usize) -> Synopsis {
+        let Verdict::Violation(violation) = verdict else { return Synopsis::default() };
+        let faults = if faults == 0 { "none".to_owned() } else { format!("{faults}, which the case lists") };
+        Synopsis {
+            headline: headline(&violation.signature(), &violation.story),
+            faults: vec![faults],
+            facts: Vec::new(),
+        }
+    }
+
     /// Describes the violation in the trace of a protocol, if it has one.
     pub fn of_run(recording: &Recording, annotations: &Annotations) -> Option<Synopsis> {
-        let headline = recording.violation()?.story.first()?.clone();
+        let violation = recording.violation()?;
+        let headline = headline(&violation.signature, &violation.story);
         let Some(cause::Explanation { summary, rows, .. }) = cause::explain(recording, annotations) else {
             return Some(Synopsis { headline, ..Synopsis::default() });
         };
