@@ -15,6 +15,7 @@ use libtest_mimic::{Arguments, FormatSetting, Trial};
 use shaketable_histories::models;
 use shaketable_reports::{Exit, Style, call_program, limit_width};
 use shaketable_sim::faults::{FAULTS, FaultType, SCHEDULE};
+use shaketable_sim::protocol::internal::PROTOCOL_FAULTS;
 
 use crate::cases::case_format;
 use crate::ci::{Options, ci};
@@ -216,7 +217,10 @@ impl Program {
 
     pub(crate) fn tables(self) -> Tables {
         let shipped = FAULTS.iter().map(|kind| FaultType { ..*kind });
-        let faults = shipped.chain(self.faults).collect();
+        // A custom fault hides a later addition of the same name.
+        let is_free = |kind: &&FaultType| self.faults.iter().all(|custom| custom.name != kind.name);
+        let added = Vec::from_iter(PROTOCOL_FAULTS.iter().filter(is_free).map(|kind| FaultType { ..*kind }));
+        let faults = shipped.chain(added).chain(self.faults).collect();
         Tables { carried: self.carried, shipped: self.shipped, ..Tables::new(self.protocols, faults) }
     }
 }

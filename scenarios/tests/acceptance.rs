@@ -26,6 +26,7 @@ mod node_kinds;
 mod not_tested;
 mod programs;
 mod properties;
+mod reactive;
 mod regress;
 mod reports;
 mod saved;

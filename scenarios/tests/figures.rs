@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::common::{ROOT, command, file, files, folder, json_in};
+use crate::common::{ROOT, command, file, files, folder, json_in, shaketable};
 
 /// Returns the first screen of a replay in 80 columns.
 fn screen(scenario: &str, seed: u64) -> String {
@@ -153,4 +153,52 @@ fn a_sync_names_the_handler_of_each_message_that_it_releases() {
         shared_syncs += usize::from(senders.iter().any(|sender| *sender != senders[0]));
     }
     assert!(shared_syncs > 0);
+}
+
+#[test]
+fn a_stall_numbers_the_events_that_recur_with_their_counts() {
+    let name = "negative/directed/raft-pre-vote-denied-silently";
+    let steps = steps(Path::new(ROOT), &format!("replay scenarios/{name}.toml --seed=0"));
+    let after_heal = Vec::from_iter(trace(name, 0).into_iter().skip_while(|line| line["kind"] != "heal"));
+    let silent = Vec::from_iter(steps.iter().filter(|step| step.contains("receives RequestPreVote")));
+    assert!(steps.len() <= 10 && silent.iter().any(|step| step.contains("and sends nothing")), "{steps:#?}");
+    for step in silent {
+        let words = Vec::from_iter(step.split([' ', ',', ':']).filter(|word| !word.is_empty()));
+        let from = words[words.iter().position(|word| *word == "from").expect("a sender") + 1];
+        let is_counted =
+            |line: &&Value| line["msg"] == "RequestPreVote" && line["node"] == words[5] && line["from"] == from;
+        assert_eq!(words[0], after_heal.iter().filter(is_counted).count().to_string(), "{step}");
+    }
+    assert!(screen(name, 0).contains("The check fails 4s after the heal"));
+}
+
+#[test]
+fn a_figure_of_several_groups_shows_no_single_role() {
+    let screen = screen("negative/directed/transactions-absence-not-logged", 0);
+    assert!(!figure(&screen).contains("leader") && figure(&screen).matches("group 1 index").count() > 0, "{screen}");
+}
+
+#[test]
+fn the_headline_doubts_the_unsynced_copy_of_a_crashed_node() {
+    assert!(
+        screen("negative/directed/paxos-acks-before-sync", 0)
+            .replace("\n               ", "")
+            .contains("n3 (unsynced at its crash)")
+    );
+}
+
+#[test]
+fn every_view_of_raft_says_term() {
+    let scenario = "scenarios/negative/directed/raft-votes-twice.toml";
+    for view in [&["trace"][..], &["trace", "--as=perfetto"], &["replay", "--full"]] {
+        let text = shaketable(&[view, &[scenario, "--seed=0"]].concat()).stdout;
+        assert!(text.contains("term 1") && !text.contains("epoch 1"), "{view:?}");
+    }
+}
+
+#[test]
+fn the_report_of_a_long_run_offers_to_shrink_it() {
+    let out = format!("--out={}", folder("shrink-offer").display());
+    let report = shaketable(&["run", "scenarios/negative/paxos-forgets-promise.toml", &out]).stdout;
+    assert!(report.contains("shaketable shrink scenarios/negative/paxos-forgets-promise.toml --seed 0"), "{report}");
 }

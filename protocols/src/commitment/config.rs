@@ -132,6 +132,7 @@ const UNTIMELY: &[&str] = &[
     "hold",
     "loss",
     "reorder",
+    "redeliver",
     "slow-link",
     "narrow-link",
     "pause",

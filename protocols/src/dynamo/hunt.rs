@@ -12,6 +12,12 @@ pub(super) const MODES: &[Mode] = &[
         .messages(&["Put", "Kept", "Handoff", "Handed"])
         .milestones(&["hints-kept", "hints-handed-over", "nodes-declared-dead"])
         .faults(&["crash", "isolate", "wipe"]),
+    Mode::new("sole-copies")
+        .params(&[("replicas", &["1"]), ("read-quorum", &["1"]), ("write-quorum", &["1"]), ("versions", &["dotted"])])
+        .clients(&[("reads", &["0", "20"]), ("keys", &["1", "2"])])
+        .messages(&["Put", "Handoff", "Handed"])
+        .milestones(&["hints-kept", "hints-handed-over"])
+        .faults(&["crash"]),
     Mode::new("tombstones")
         .params(&[("tombstone-grace", &["200ms", "400ms"])])
         .spare_nodes(1)

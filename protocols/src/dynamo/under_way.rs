@@ -33,6 +33,7 @@ fn kept_by(fault: &PlannedFault, plan: &Plan) -> Span {
         "hold" => fault.lasting.map_or(plan.duration, |(_, longest)| longest),
         "slow-link" | "reorder" => fault.args.delay("by").longest(),
         "duplicate" => fault.args.delay("later").longest(),
+        "redeliver" => fault.args.get("max-age").map_or(plan.duration, |_| fault.args.span("max-age")),
         _ => Span::ZERO,
     }
 }

@@ -288,6 +288,10 @@ impl<S: Spec> Node for Paxos<S> {
         self.all_voter_sets(Slot::new(cluster.decided))
     }
 
+    fn commit_quorum(&self, voters: &VoterSet) -> usize {
+        self.config.configuration(voters.members.clone()).map_or(voters.quorum, |members| members.quorums().phase2())
+    }
+
     /// Returns the bound on clock drift, if there are leases: they rely on it.
     fn clock_bound(config: &Config) -> Option<Ppm> {
         match config.read {

@@ -150,6 +150,10 @@ impl Progress {
     /// several heartbeats. The next one lets it find out for itself.
     pub(super) fn lacks_acknowledged(&mut self) -> bool {
         self.lacking += u32::from(std::mem::take(&mut self.lacks_matched));
+        self.is_forgetful()
+    }
+
+    pub(super) fn is_forgetful(&self) -> bool {
         self.lacking >= 2
     }
 

@@ -48,15 +48,17 @@ pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
     // Without pre-vote, a server that is heard and hears nobody deposes every leader (Ongaro's
     // dissertation, §9.6). With plain elections, such a leader is never replaced either.
     let deaf = plan.faults.iter().any(|fault| fault.permanent && fault.is_one_way());
-    // A leader that has lost its quorum steps down only with check-quorum. Until then, the
-    // followers that hear it refuse to vote, to protect its lease.
-    let sticky = leases
-        && args.choice("elections") == "plain"
-        && plan.faults.iter().any(|fault| fault.is_permanent_partial_cut());
+    // With plain elections, the two ends of a cut depose each other for ever, and a term may be
+    // too short for a snapshot. With leases, the followers that hear a leader refuse to vote, even
+    // if it has lost its quorum.
+    let is_unstable =
+        args.choice("elections") == "plain" && plan.faults.iter().any(|fault| fault.is_permanent_partial_cut());
     let fixed = args.choice("membership") == "fixed" && args.get("members").is_none();
+    // With plain elections, a removed server deposes every leader (§4.2.3), so recovery is luck.
+    let keeps_members = fixed || (args.choice("elections") == "plain" && plan.heal.is_some());
     FaultModel {
         disks: if fixed { (plan.nodes - 1) / 2 } else { 0 },
-        for_ever: (args.choice("elections") == "pre-vote" || !deaf) && !sticky,
+        for_ever: (args.choice("elections") == "pre-vote" || !deaf) && !is_unstable,
         drift: if leases { args.odds("clock-bound").beyond(plan.clock.drift) } else { Ppm::percent(20) },
         jumps: !leases,
         under_way: None,
@@ -64,6 +66,6 @@ pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         patience: args.spans("election-timeout").1,
         messages: MESSAGES,
         milestones: milestones::ALL,
-        commands: if fixed { &["campaign", "transfer"] } else { &["campaign", "transfer", "reconfigure"] },
+        commands: if keeps_members { &["campaign", "transfer"] } else { &["campaign", "transfer", "reconfigure"] },
     }
 }

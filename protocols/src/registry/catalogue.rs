@@ -157,9 +157,7 @@ mod swarm {
         let (settings, fixed) = (settings(args), args.choice("membership") == "fixed");
         let disks = if fixed && settings.store().is_none() { settings.agents(plan.nodes).spare_disks() } else { 0 };
         let raft = (RAFT.bears)(&of_group(args, args.count("servers")), plan);
-        // With plain elections, a removed server deposes every leader (Ongaro's thesis §4.2.3).
-        let must_recover = plan.heal.is_some() && args.choice("elections") == "plain";
-        let commands = if fixed || must_recover { &["campaign", "transfer"] } else { raft.commands };
+        let commands = if fixed { &["campaign", "transfer"] } else { raft.commands };
         FaultModel { disks, messages: MESSAGES, milestones: milestones::ALL, commands, ..raft }
     }
 }

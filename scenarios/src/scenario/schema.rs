@@ -9,7 +9,7 @@ use shaketable_sim::faults::target::{self, Target};
 use shaketable_sim::faults::{FaultType, SCHEDULE};
 use shaketable_sim::param::{DefaultValue, Param, Shape};
 use shaketable_sim::plan::CLIENTS;
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
+use shaketable_sim::protocol::internal::{HOSTED_FAULTS, is_protocol_fault};
 
 use super::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
 use crate::programs::keys::operations::{self, OPERATIONS};
@@ -61,7 +61,7 @@ pub(crate) fn program_schema(tables: &Tables) -> Json {
     properties["clients"] = table(&[CLIENTS, PROGRAM_CLIENTS]);
     properties["clients"]["additionalProperties"] = json!(true);
     properties["expect"]["properties"]["reach"]["additionalProperties"] = shape(&Shape::Count(1, u64::MAX));
-    for kind in HOSTED_FAULTS.iter().chain(tables.faults) {
+    for kind in HOSTED_FAULTS.iter().chain(tables.faults).filter(|kind| !is_protocol_fault(kind)) {
         properties["fault"]["items"]["properties"][kind.name] = fault(kind, &[ANY_GROUP]);
     }
     let mut program = program_table(keys::PARAMS);

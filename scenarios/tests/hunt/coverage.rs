@@ -96,13 +96,13 @@ fn gets_response_of_its_earlier_term(trace: &str) -> bool {
 #[test]
 fn a_former_leader_is_elected_again_and_gets_responses_of_its_earlier_term() {
     let others = r#""parameters", "environment", "liveness", "aimed", "periodic", "bursts", "triggers",
-        "failovers", "blackouts", "commands", "disk-loss", "late-messages""#;
+        "failovers", "blackouts", "commands", "disk-loss", "late-messages", "mute", "power-cuts""#;
     let scenario = format!("protocol = \"raft\"\n[swarm]\nwithout = [{others}]\n");
     let path = file(&folder("reelection"), "minimal.toml", &scenario);
     let output =
         |command: &str, words: &[&str]| shaketable(&[&[command, &path, "--strategy", "auto"], words].concat()).stdout;
     let seeds = (0..400).map(|seed: u32| seed.to_string());
-    let selected = seeds.filter(|seed| output("run", &["--explain-seed", seed]).contains("odds = \"100%\""));
+    let selected = seeds.filter(|seed| output("run", &["--explain-seed", seed]).contains("redeliver = "));
     let is_hit = |seed: &String| gets_response_of_its_earlier_term(&output("trace", &["--seed", seed, "--as", "json"]));
     assert_eq!(selected.take(20).filter(is_hit).take(3).count(), 3);
 }

@@ -101,7 +101,7 @@ fn a_hunt_lists_the_milestones_and_pairs_that_it_never_reached() {
         assert!(pairs.iter().all(|pair| !milestones.contains(&pair["milestone"])));
         pairs.iter().filter(|pair| pair["milestone"] == "reads-after-round").count()
     };
-    assert!(pairs("200") < pairs("4"));
+    assert!(pairs("800") < pairs("4"));
 }
 
 #[test]

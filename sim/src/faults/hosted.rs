@@ -143,7 +143,7 @@ impl Impact {
     /// Returns the effect of a fault with resolved parameters.
     pub(crate) fn of(kind: &FaultType, args: &Args, view: &ClusterView<'_>) -> Impact {
         if !HOSTED_FAULTS.iter().any(|hosted| std::ptr::eq(hosted, kind)) {
-            return (kind.action)(args, view).into();
+            return super::protocols::impact(kind, args).unwrap_or_else(|| (kind.action)(args, view).into());
         }
         match kind.name {
             "kill" => Impact::Stop { nodes: nodes(args), control: Control::Kill },

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::hosted::applications::{ApplicationFault, Disturbance};
 use super::hosted::{Control, Preemption};
+use super::protocols::Redelivery;
 use super::{Action, DiskAfterCrash, DiskTrouble, LinkRule, MessageFilter, ProcessorTime};
 use crate::id::{Endpoint, NodeId};
 use crate::node::Command;
@@ -29,6 +30,8 @@ pub(crate) enum Impact {
     Exec { nodes: Vec<NodeId>, command: String },
     Preempt { nodes: Vec<NodeId>, how: Box<Preemption> },
     Application { nodes: Vec<NodeId>, how: Box<ApplicationFault> },
+    Redeliver(Box<Redelivery>),
+    Request { nodes: Vec<NodeId>, is_read: Option<bool> },
 }
 
 impl From<Action> for Impact {
@@ -65,6 +68,8 @@ impl Impact {
             | Impact::Misdirect { .. }
             | Impact::Jump { .. }
             | Impact::Command { .. }
+            | Impact::Redeliver(_)
+            | Impact::Request { .. }
             | Impact::Exec { .. } => true,
             Impact::Application { how, .. } => {
                 matches!(how.what, Disturbance::ResetConnection | Disturbance::KillChild)
@@ -80,7 +85,9 @@ impl Impact {
             Impact::Links { links, .. } => {
                 links.iter().flat_map(|(from, to)| [node(from), node(to)]).flatten().collect()
             }
+            Impact::Redeliver(fault) => fault.links.iter().flat_map(|&(from, to)| [from, to]).collect(),
             Impact::Crash { nodes, .. }
+            | Impact::Request { nodes, .. }
             | Impact::Pause { nodes }
             | Impact::PauseBetweenEffects { nodes, .. }
             | Impact::Processor { nodes, .. }

@@ -35,6 +35,7 @@ pub(crate) mod build;
 pub(crate) mod hosted;
 mod impact;
 mod kinds;
+pub(crate) mod protocols;
 mod settle;
 mod show;
 pub mod target;
@@ -97,7 +98,9 @@ pub static SCHEDULE: &[Param] = &[
         shape: Shape::Text,
         default: DefaultValue::Absent,
         doc: "inject the fault when a node reaches this protocol milestone while the `when` conditions hold; `times` \
-             defaults to 1",
+             defaults to 1; all protocols also have \"deposed-leader\" (`sender` advances as the leader while `it` \
+             still leads an earlier epoch) and \"surprise\" (a redelivered message from `sender` changes the role, \
+             epoch or leader of `it` in a new or rare way)",
     },
     Param {
         name: "on-message",

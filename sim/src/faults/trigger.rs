@@ -13,6 +13,18 @@ use crate::param::{Args, DefaultValue, Param, Shape};
 
 pub use super::target::Subject;
 
+/// The occasion on which a leader advances while another node still leads an earlier epoch. That
+/// node is `it`, and the new leader is `sender`.
+pub const DEPOSED_LEADER: &str = "deposed-leader";
+
+/// The occasion on which a redelivered message, or a reply to one, changes the role, the epoch or
+/// the leader of its receiver in a way that is new or rare in this run.
+pub const SURPRISE: &str = "surprise";
+
+/// Precedes a message type in `on-message`: the handler that sent the message has also written to
+/// the disk, and has not waited for a sync.
+pub const UNSYNCED: &str = "unsynced ";
+
 /// The keys of `when`: a state of the cluster. All that are written must hold.
 pub static WHEN: &[Param] = &[
     Param {
@@ -63,7 +75,8 @@ pub static ON_MESSAGE: &[Param] = &[
         shape: Shape::Text,
         default: DefaultValue::Required,
         doc: "the message type, such as \"AppendEntries\"; messages between clients and nodes are \"Request\" and \
-             \"Answer\"; a decoded request of a program is \"request KIND\", such as \"request SET\"",
+             \"Answer\"; a decoded request of a program is \"request KIND\", such as \"request SET\"; \"unsynced KIND\" \
+             fires when a handler writes, and sends such a message without waiting for a sync",
     },
     Param {
         name: "nth",
@@ -160,6 +173,20 @@ pub(crate) struct Passing {
     pub(crate) epoch: u64,
 }
 
+/// The counters that a [`State`] compares.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Counters {
+    commits: u64,
+    leader_changes: u64,
+    completed_ops: u64,
+}
+
+impl Counters {
+    pub(crate) fn of(&Coverage { commits, leader_changes, completed_ops, .. }: &Coverage) -> Counters {
+        Counters { commits, leader_changes, completed_ops }
+    }
+}
+
 impl Trigger {
     /// Reads a trigger from a fault's schedule. Returns `None` if the schedule has none.
     pub fn from_args(schedule: &Args) -> Option<Trigger> {
@@ -197,7 +224,7 @@ impl State {
     }
 
     /// Returns whether the cluster has made enough progress since the fault was last injected.
-    pub(crate) fn reached(&self, now: &Coverage, since: &Coverage) -> bool {
+    pub(crate) fn reached(&self, now: &Coverage, since: &Counters) -> bool {
         let more = |wanted: Option<u64>, now: u64, since: u64| wanted.is_none_or(|wanted| now >= since + wanted);
         more(self.committed, now.commits, since.commits)
             && more(self.leader_changes, now.leader_changes, since.leader_changes)
@@ -226,7 +253,8 @@ impl Occasion {
     pub(crate) fn is(&self, passing: Passing, view: &ClusterView<'_>) -> bool {
         let Occasion::Message { kind, epoch, from, to, phase, .. } = self else { return false };
         let among = |target: &Option<Target>, end| target.as_ref().is_none_or(|target| target.includes(end, view));
-        *phase == passing.phase
+        let (kind, phase) = kind.strip_prefix(UNSYNCED).map_or((kind.as_str(), *phase), |kind| (kind, Phase::Sent));
+        phase == passing.phase
             && kind == passing.kind
             && epoch.is_none_or(|epoch| epoch == passing.epoch)
             && among(from, passing.from)

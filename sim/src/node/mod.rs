@@ -211,6 +211,13 @@ pub trait Node: Sized + Clone + 'static {
         false
     }
 
+    /// Returns how many of these voters a leader needs to keep committing. With flexible quorums,
+    /// that is fewer than an election needs. Nodes that such a leader cannot reach need not catch
+    /// up.
+    fn commit_quorum(&self, voters: &VoterSet) -> usize {
+        voters.quorum
+    }
+
     /// Returns the non-voting nodes to which this node replicates its log while it leads. After the
     /// heal, they must catch up like any member.
     fn learners(&self) -> Vec<NodeId> {

@@ -1,6 +1,7 @@
 //! Guarantees that hold only under conditions, and faults beyond the fault model.
 
 use super::{Protocol, Service};
+use crate::faults::protocols::is_redelivery;
 use crate::faults::{PlannedFault, Start};
 use crate::node::Node;
 use crate::param::{Args, Value};
@@ -144,9 +145,22 @@ impl Conditional {
         if !(self.restrict)(&mut new_args, &mut new_plan) {
             return None;
         }
+        if plan.faults.iter().any(|fault| is_redelivery(fault.kind)) && !self.admits_late_duplicates(args, plan) {
+            new_plan.faults.retain(|fault| !is_redelivery(fault.kind));
+        }
         let names = args.iter().chain(new_args.iter()).map(|(name, _)| name);
         let params = names.filter(|name| args.get(name) != new_args.get(name)).collect();
         Some(Restricted { tables: changed_tables(plan, &new_plan), params, args: new_args, plan: new_plan })
+    }
+
+    /// Conditions may be older than the fault `redeliver`, so its nearest relatives stand for it.
+    fn admits_late_duplicates(&self, args: &Args, plan: &Plan) -> bool {
+        let late = plan.duration.to_string();
+        let fault = |(kind, key)| PlannedFault::new(kind, &[("odds", "100%"), (key, &late)]).expect("a valid fault");
+        let faults = [("duplicate", "later"), ("reorder", "by")].map(fault);
+        let (mut args, mut probe) = (args.clone(), Plan { faults: faults.to_vec(), ..plan.clone() });
+        (self.restrict)(&mut args, &mut probe)
+            && probe.faults.iter().map(|it| &it.args).eq(faults.iter().map(|it| &it.args))
     }
 
     /// Returns whether a run meets the conditions as it is.

@@ -19,6 +19,7 @@ pub use crate::availability::{Availability, Outage, PERCENTILES, RunSample, Succ
 pub use crate::evidence::{EvidenceCounter, Remark, RemarkClass, TO_REVIEW};
 pub use crate::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError, FaultHandler, RequestSelector};
 pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
+pub use crate::faults::protocols::{PROTOCOL_FAULTS, is_protocol_fault};
 pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,
 };

@@ -9,6 +9,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use crate::check::invariant::Property;
+use crate::faults::protocols::is_redelivery;
 use crate::node::Milestone;
 use crate::outcome::Outcome;
 use crate::param::{Args, Param, ParamError, Value};
@@ -351,7 +352,17 @@ impl ProtocolType {
             let help = format!("set `workload` in `[clients]`; the protocol's default is {usual}");
             return vec![("workload", ParamError::new(0..0, message).help(help))];
         }
-        (self.check)(args, &with_script(plan, script))
+        let mut misfits = (self.check)(args, &with_script(plan, script));
+        if plan.faults.iter().any(|fault| is_redelivery(fault.kind))
+            && (plan.network.fifo || self.runner().is_connected())
+        {
+            let error = ParamError::new(0..0, "`redeliver` would break the order of the messages on a link");
+            misfits.push((
+                "fault",
+                error.help("it needs `order = \"any\"` in [network], and a protocol without connections"),
+            ));
+        }
+        misfits
     }
 
     /// Returns whether its nodes serve the operations of this workload.

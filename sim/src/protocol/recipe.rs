@@ -168,6 +168,10 @@ impl<S: Service> Runner for Recipe<S> {
         self.nodes.has_leases(plan, &*(self.configure)(args, plan), &self.hooks)
     }
 
+    fn is_connected(&self) -> bool {
+        self.nodes.is_connected
+    }
+
     fn fork_watched(
         &self,
         setting: &Setting<'_>,

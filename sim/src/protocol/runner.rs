@@ -68,6 +68,12 @@ pub trait Runner: Send + Sync + 'static {
     fn has_leases(&self, _: &Args, _: &Plan) -> bool {
         false
     }
+
+    /// Returns whether the nodes talk over connections, which keep the order of messages.
+    #[doc(hidden)]
+    fn is_connected(&self) -> bool {
+        false
+    }
 }
 
 /// Everything that determines a run.
@@ -165,6 +171,7 @@ pub(super) trait AnyRunner: Send + Sync {
     );
     fn serves(&self, workload: &WorkloadType) -> bool;
     fn has_leases(&self, args: &Args, plan: &Plan) -> bool;
+    fn is_connected(&self) -> bool;
 }
 
 impl<R: Runner> AnyRunner for R {
@@ -200,5 +207,9 @@ impl<R: Runner> AnyRunner for R {
 
     fn has_leases(&self, args: &Args, plan: &Plan) -> bool {
         Runner::has_leases(self, args, plan)
+    }
+
+    fn is_connected(&self) -> bool {
+        Runner::is_connected(self)
     }
 }

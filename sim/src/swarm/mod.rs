@@ -36,7 +36,8 @@ pub static SWARM: &[Param] = &[
         shape: Shape::Names,
         default: DefaultValue::Value(Literal::Text("all")),
         doc: "the fault types from which each seed samples extra faults, within the protocol's fault model and in \
-             addition to the planned faults: \"all\", \"none\" or a list of types",
+             addition to the planned faults: \"all\", \"none\" or a list of types; only the strategy `auto` \
+             samples \"redeliver\" and \"client-request\"",
     },
     Param {
         name: "config",

@@ -66,18 +66,22 @@ type NewNodes = for<'a> fn(&'a Plan, &'a dyn Any, &'a Hooks) -> Box<dyn Nodes + 
 
 /// A node type as a value.
 #[derive(Clone, Copy)]
-pub(crate) struct NodeType(NewNodes);
+pub(crate) struct NodeType {
+    new: NewNodes,
+    pub(crate) is_connected: bool,
+}
 
 impl NodeType {
     pub(crate) fn of<N: Node>() -> NodeType {
-        NodeType(|plan, config, hooks| {
+        let new: NewNodes = |plan, config, hooks| {
             let config = config.downcast_ref().expect("the configuration belongs to the node type");
             Box::new(Typed::<N>::new(plan, config, hooks))
-        })
+        };
+        NodeType { new, is_connected: N::CONNECTED }
     }
 
     pub(crate) fn has_leases(self, plan: &Plan, config: &dyn Any, hooks: &Hooks) -> bool {
-        (self.0)(plan, config, hooks).traits().has_leases()
+        (self.new)(plan, config, hooks).traits().has_leases()
     }
 }
 
@@ -123,7 +127,7 @@ impl<'a, S: Spec> Blueprint<'a, S> {
 
     pub(super) fn build(&self) -> Core<'a> {
         self.watch.inspect(|watch| watch.running());
-        let nodes = (self.nodes.0)(self.plan, self.config, self.hooks);
+        let nodes = (self.nodes.new)(self.plan, self.config, self.hooks);
         let operations = operations::new(self.plan, self.workload);
         let mut core = Core::new(self.plan, nodes, self.kinds, self.model, operations, self.seed);
         core.watch = self.watch;

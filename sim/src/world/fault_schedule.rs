@@ -27,6 +27,7 @@ impl Core<'_> {
         let at = at.max(Instant::nanos(self.hosting().is_some_and(|hosting| hosting.starts_ready).into()));
         // A run may outlast its duration, and only permanent faults follow the heal.
         if at <= self.end || (self.hosted.is_some() && self.plan.faults[planned].permanent) {
+            self.mark_messages(Instant::nanos(at.as_nanos().saturating_sub(1)));
             self.push_due(Due { at, rank: Rank::fault_start(planned) }, Event::FaultDue { planned });
         }
     }

@@ -3,6 +3,7 @@
 
 use super::Core;
 use super::machine::Machine;
+use crate::faults::protocols::is_redelivery;
 use crate::faults::target::{ClusterView, NodeView, Subject, Target};
 use crate::faults::{Impact, PlannedFault, nodes, settle_node};
 use crate::id::{Endpoint, NodeId};
@@ -39,6 +40,10 @@ impl Core<'_> {
                 return Err(Obstacle::MaxDown);
             }
             args.set("max-down", Value::Choice("any"));
+        }
+        if is_redelivery(fault.kind) {
+            let args = (fault.kind.resolve)(&args, view, rng).ok_or(Obstacle::NoTarget)?;
+            return self.resolve_redelivery(args, rng);
         }
         (fault.kind.resolve)(&args, view, rng).ok_or_else(|| {
             args.set("max-down", Value::Choice("any"));

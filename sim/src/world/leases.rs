@@ -18,9 +18,9 @@ impl Core<'_> {
             let old = machine.observation;
             let is_deposed = old.role == Role::Leader && old.epoch < new.epoch && old.commit < new.commit;
             if is_deposed && !machine.is_paused() && self.would_read_by_lease(nodes, node) {
+                let (word, new, old) = (self.traits.epoch_name, new.epoch, old.epoch);
                 let story = format!(
-                    "{leader} has committed in epoch {}, but {node} would still serve a read under its lease from epoch {}",
-                    new.epoch, old.epoch
+                    "{leader} has committed in {word} {new}, but {node} would still serve a read under its lease from {word} {old}"
                 );
                 self.fail("lease", "overlap".to_owned(), vec![story]);
             }

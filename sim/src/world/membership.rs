@@ -97,15 +97,18 @@ impl Core<'_> {
         MembershipViews::of(known, self.replicas(), others, cluster)
     }
 
-    /// Returns whether none of these nodes knows the latest members, and they are no quorum of the
-    /// earlier ones. Without consensus, an isolated node can decide a change on its own.
-    pub(super) fn lacks_former_quorum(&self, core: &BTreeSet<NodeId>) -> bool {
+    /// Returns the voter sets that these nodes work with, if none of them knows the latest members.
+    /// Without consensus, a node can decide a change on its own, and then stay away or forget it.
+    pub(super) fn former_views(&self, core: &BTreeSet<NodeId>) -> Option<MembershipViews> {
         let cluster = self.cluster();
         let knows = |node: &NodeId| self.nodes().voter_sets(*node, cluster).is_some_and(|sets| !sets.is_empty());
         let decided = core.iter().map(|node| self.machines[node.index()].observation.commit).max().unwrap_or(0);
-        self.reconfigured
-            && !core.iter().any(knows)
-            && self.views_of(Cluster { decided, ..cluster }, &|node| core.contains(node)).without_quorum(core).is_some()
+        (self.reconfigured && !core.iter().any(knows))
+            .then(|| self.views_of(Cluster { decided, ..cluster }, &|node| core.contains(node)))
+    }
+
+    pub(super) fn lacks_former_quorum(&self, core: &BTreeSet<NodeId>) -> bool {
+        self.former_views(core).is_some_and(|views| views.without_quorum(core).is_some())
     }
 
     /// Returns the nodes that hold a replica, according to both the node type and the kinds.

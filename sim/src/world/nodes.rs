@@ -127,6 +127,7 @@ pub(super) trait Nodes {
     // Messages and records.
     fn message(&self, msg: Handle) -> MessageRef<'_>;
     fn discard(&mut self, msg: Handle);
+    fn duplicate(&mut self, msg: Handle) -> Handle;
     /// Adds the expiry of a timer to the trace, without calling its handler.
     fn record_timer(&self, core: &mut Core<'_>, node: NodeId, slot: Slot);
     /// Returns the file and the content of a record.
@@ -139,6 +140,7 @@ pub(super) trait Nodes {
     fn is_aborted(&self, node: NodeId) -> bool;
     fn is_restored(&self, node: NodeId) -> bool;
     fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>>;
+    fn commit_quorum(&self, node: NodeId, voters: &VoterSet) -> usize;
     fn share_voter_sets(&self, one: NodeId, other: NodeId) -> bool;
     fn replicas(&self) -> BTreeSet<NodeId>;
     fn other_quorums(&self) -> Vec<VoterSet>;

@@ -54,6 +54,7 @@ impl Core<'_> {
             self.note_effect(|| "…disk full".to_owned());
             return false;
         }
+        self.machines[node.index()].last_write = self.coverage.events;
         self.weigh(node, || json_size(data));
         true
     }

@@ -23,7 +23,9 @@ pub(super) struct SilentLoss {
     entries: Vec<u64>,
     /// Its term then. Only the leader of that term knows what it has acknowledged.
     term: Term,
-    /// When it has first and last heard that leader since, on its own clock.
+    /// Whether that leader has learnt of the loss from its responses, which the network may lose.
+    is_suspected: bool,
+    /// When it has first and last heard that leader since then, on its own clock.
     heard: Option<(Instant, Instant)>,
     /// Whether it has noticed the loss and written that down.
     noticed: bool,
@@ -45,6 +47,7 @@ impl RaftInvariants {
         let votes = self.votes.given(id);
         self.votes.disk_lost(id);
         self.disk_lost(id);
+        self.glances.fill(Glance::UNKNOWN); // So that its leader is looked at after the next event.
         // Acknowledgements may still be in flight, so that all that it had counts.
         let had = self.servers[id.index()].chain.clone();
         let before = self.silent[id.index()].take().map(|loss| loss.entries);
@@ -54,6 +57,7 @@ impl RaftInvariants {
             votes,
             entries,
             term: self.servers[id.index()].term,
+            is_suspected: false,
             heard: None,
             noticed: false,
             erasing: false,
@@ -63,6 +67,14 @@ impl RaftInvariants {
 
     /// Brings the state of a silent loss up to date, if the disk of this server has one.
     pub(super) fn follow_silent_loss<S: Spec>(&mut self, id: NodeId, server: &Raft<S>) {
+        if let Role::Leader(leader) = &server.role {
+            for (loss, peer) in self.silent.iter_mut().zip(&leader.peers) {
+                if let Some(loss) = loss.as_mut().filter(|loss| loss.term == server.term) {
+                    loss.is_suspected |= peer.is_forgetful();
+                    self.glances[id.index()] = Glance::UNKNOWN;
+                }
+            }
+        }
         let Some(loss) = &mut self.silent[id.index()] else { return };
         self.glances[id.index()] = Glance::UNKNOWN; // So that it is looked at after each event.
         let booted_in = *loss.booted_in.get_or_insert(server.term);
@@ -72,7 +84,9 @@ impl RaftInvariants {
         match &server.role {
             Role::Faulty(written) => loss.noticed |= written.is_some(),
             _ if loss.noticed => self.silent[id.index()] = None,
-            Role::Follower(Following { leader: Some(_), heard: Some(at) }) if server.term == loss.term => {
+            Role::Follower(Following { leader: Some(_), heard: Some(at) })
+                if loss.is_suspected && server.term == loss.term =>
+            {
                 loss.heard.get_or_insert((*at, *at)).1 = *at;
             }
             _ => {}

@@ -21,12 +21,20 @@ use crate::trace::traced_run::record_for_page;
 /// replace its case by a much shorter one.
 const SETTLING_RUNS: u64 = 1_000;
 
+/// It waits for at most this many events, because failing runs can be very long.
+const SETTLING_EVENTS: u64 = 3_000_000;
+
+/// Tracing a run with more events would delay its announcement by seconds.
+const MAX_TRACED_EVENTS: u64 = 20_000;
+
 pub(super) struct Announcer<'a> {
     output: &'a Output<'a>,
     folder: &'a Path,
     strategy: Strategy,
-    /// The findings of Rust protocols, each with the number of runs that it still waits for.
-    waiting: Vec<(Find, u64)>,
+    /// The findings of Rust protocols, each with the number of runs that it still waits for, and
+    /// the number of the hunt's events when it was found.
+    waiting: Vec<(Find, u64, u64)>,
+    events: u64,
     /// The findings on stdout, as they were then.
     printed: Vec<Find>,
 }
@@ -37,7 +45,7 @@ fn is_of_programs(find: &Find) -> bool {
 
 impl<'a> Announcer<'a> {
     pub(super) fn new(output: &'a Output<'a>, folder: &'a Path, strategy: Strategy) -> Announcer<'a> {
-        Announcer { output, folder, strategy, waiting: Vec::new(), printed: Vec::new() }
+        Announcer { output, folder, strategy, waiting: Vec::new(), events: 0, printed: Vec::new() }
     }
 
     pub(super) fn on_finding(&mut self, find: &Find) {
@@ -48,14 +56,25 @@ impl<'a> Announcer<'a> {
         } else if is_of_programs(find) {
             self.print(find);
         } else {
-            self.waiting.push((find.clone(), SETTLING_RUNS));
+            self.waiting.push((find.clone(), SETTLING_RUNS, self.events));
         }
     }
 
     pub(super) fn on_run(&mut self, state: &State) {
-        self.waiting.iter_mut().for_each(|(_, runs)| *runs -= 1);
-        for (first, _) in Vec::from_iter(self.waiting.extract_if(.., |(_, runs)| *runs == 0)) {
+        let events = state.lanes.iter().map(|lane| lane.coverage.events).sum();
+        self.events = events;
+        self.waiting.iter_mut().for_each(|(_, runs, _)| *runs -= 1);
+        let is_due = |(_, runs, since): &mut (Find, u64, u64)| *runs == 0 || events > *since + SETTLING_EVENTS;
+        for (first, ..) in Vec::from_iter(self.waiting.extract_if(.., is_due)) {
             state.finds.iter().filter(|find| find.key() == first.key()).for_each(|find| self.print(find));
+        }
+    }
+
+    /// Prints the waiting findings whose pages take long to write.
+    pub(super) fn before_pages(&mut self, state: &State) {
+        for (first, ..) in std::mem::take(&mut self.waiting) {
+            let is_long = |find: &&Find| find.key() == first.key() && find.kept.events > MAX_TRACED_EVENTS;
+            state.finds.iter().filter(is_long).for_each(|find| self.print(find));
         }
     }
 
@@ -79,9 +98,15 @@ impl<'a> Announcer<'a> {
             Evidence::Seed(scenario) => (PathBuf::from(scenario), self.strategy),
         };
         let tables = &self.output.tables;
-        let traced = read(&path, tables, false).and_then(|scenario| scenario.by(strategy)).ok().and_then(|scenario| {
-            record_for_page(Runner::UNLIMITED, Subject::own(&scenario), Seed(find.kept.seed), tables).ok()
-        });
+        let Ok(scenario) = read(&path, tables, false).and_then(|scenario| scenario.by(strategy)) else {
+            return Synopsis::default();
+        };
+        let (subject, seed) = (Subject::own(&scenario), Seed(find.kept.seed));
+        if find.kept.events > MAX_TRACED_EVENTS {
+            let run = subject.run(seed, None);
+            return Synopsis::of_verdict(&run.verdict, run.applied.len());
+        }
+        let traced = record_for_page(Runner::UNLIMITED, subject, seed, tables).ok();
         traced.and_then(|run| Synopsis::of_run(&run.recording, &run.annotations)).unwrap_or_default()
     }
 

@@ -131,6 +131,7 @@ pub(super) fn run(
         ));
     }
 
+    announcer.before_pages(&state);
     let pages = write_pages(runner.until_interrupt(), &mut cases, &state, strategy);
     warn(&cases.troubles);
     // In JSON, only `speed` may depend on the host.

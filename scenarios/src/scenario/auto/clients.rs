@@ -30,12 +30,14 @@ enum Pattern {
     ReadOnly,
 }
 
-pub(super) fn sample(run: &mut Scenario, mode: Option<Mode>, timeout: Span, rng: &mut Stream) {
+pub(super) fn sample(run: &mut Scenario, mode: Option<Mode>, has_churn: bool, timeout: Span, rng: &mut Stream) {
     if run.script.is_some() {
         return;
     }
     let pattern = match run.plan.heal {
         Some(_) => weighted(rng, &[(5, Pattern::Mixed), (4, Pattern::ColdWrites), (1, Pattern::ReadOnly)]),
+        // A short run has few operations, which must meet on the same keys.
+        None if has_churn => weighted(rng, &[(2, Pattern::Mixed), (4, Pattern::HotReads), (3, Pattern::HotWrites)]),
         None => weighted(
             rng,
             &[(11, Pattern::Mixed), (3, Pattern::HotReads), (4, Pattern::ColdWrites), (3, Pattern::HotWrites)],
@@ -47,6 +49,18 @@ pub(super) fn sample(run: &mut Scenario, mode: Option<Mode>, timeout: Span, rng:
         run.plan.clients = before;
     }
     workload(run, pattern, mode, rng);
+}
+
+/// Lets most runs have idle clients, so that the fault `client-request` decides when they act.
+pub(super) fn await_requests(run: &mut Scenario, timeout: Span, rng: &mut Stream) {
+    let is_free = ["pause", "count"].iter().all(|key| run.freedom.may_sample("clients", key));
+    if is_free && run.script.is_none() && !run.plan.clients.open && !run.freedom.states("fault") && percent(rng, 75) {
+        let before = run.plan.clients.clone();
+        (run.plan.clients.pause, run.plan.clients.count) = (Delay::Uniform(Span::ZERO, timeout.times(12)), 12);
+        if !run.misfits(&run.config, &run.plan).is_empty() {
+            run.plan.clients = before;
+        }
+    }
 }
 
 /// Samples the number of clients and their timing.

@@ -1,7 +1,8 @@
 //! The faults that generated runs apply to a node, within the protocol's fault model.
 
-use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::Value;
+use shaketable_sim::protocol::internal::PROTOCOL_FAULTS;
 use shaketable_sim::rng::{Delay, Stream};
 use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::time::Span;
@@ -41,9 +42,10 @@ pub(super) fn fault(kind: &str, params: &[(&'static str, &str)]) -> PlannedFault
             && !text.starts_with('[')
             && text.parse::<shaketable_sim::faults::target::Target>().is_err()
     };
+    let kind = FAULTS.iter().chain(&PROTOCOL_FAULTS).find(|known| known.name == kind).expect("a fault type");
     let plain: Vec<(&str, &str)> =
         params.iter().map(|param| if is_custom(param) { (param.0, "random") } else { *param }).collect();
-    let mut fault = PlannedFault::new(kind, &plain).expect("generated faults are valid");
+    let mut fault = PlannedFault::of(kind, &plain).expect("generated faults are valid");
     for (name, text) in params.iter().filter(|param| is_custom(param)) {
         fault.args.set(name, Value::Text((*text).to_owned()));
     }

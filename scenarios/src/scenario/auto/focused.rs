@@ -44,6 +44,9 @@ impl Schedule<'_> {
             _ => fault("crash", &[("node", "leader"), ("max-down", "any")]),
         };
         self.faults.push(failure.lasting(scale(lasting, 40), lasting).every(scale(period, 50), scale(period, 150)));
+        if percent(self.from.rng, 30) {
+            self.deposed_reads();
+        }
     }
 
     /// Power failures of the whole cluster, after which one node returns late. The others must

@@ -4,7 +4,7 @@
 //!   duration and workload.
 //! - `schedule` decides when faults are injected, and `disruption` which ones. `focused` adds the
 //!   faults that most failures need, and that `disruption` samples too rarely. `sequences` adds
-//!   those that must come in order.
+//!   those that must come in order, and `reactive` those that the state of the run times.
 //! - `programs` replaces these for programs.
 //! - `guarantees` enables the checks that apply only under conditions.
 //!
@@ -16,6 +16,7 @@ mod disruption;
 mod focused;
 mod guarantees;
 mod programs;
+mod reactive;
 mod sample;
 mod schedule;
 mod sequences;
@@ -53,6 +54,9 @@ const SETUP: &[(&str, u64)] = &[
     ("guarantees", 100),
     ("liveness", 25),
     ("aimed", 20),
+    ("combinations", 25),
+    ("churn", 25),
+    ("mute", 8),
 ];
 
 /// The mechanisms that add faults. A sparse run halves their percentages.
@@ -61,15 +65,28 @@ const FAULTS: &[(&str, u64)] = &[
     ("bursts", 30),
     ("triggers", 45),
     ("failovers", 35),
-    ("reelections", 15),
+    ("old-messages", 25),
+    ("power-cuts", 15),
     ("blackouts", 20),
     ("commands", 35),
     ("disk-loss", 15),
     ("late-messages", 30),
 ];
 
+/// The mechanisms that replace those in [`FAULTS`], each with the few that may accompany it.
+const EXCLUSIVE: [(&str, &[(&str, u64)]); 2] = [
+    ("mute", &[("commands", 20), ("failovers", 20), ("disk-loss", 20), ("periodic", 20)]),
+    ("churn", &[("old-messages", 85), ("power-cuts", 25)]),
+];
+
+/// The mechanisms that a run with several modes adds.
+const COMBINED: &[(&str, u64)] = &[("modes", 100), ("boundaries", 50)];
+
+/// The most modes of one run.
+const MAX_MODES: u64 = 3;
+
 /// Mechanisms that no run uses, because hunts find as much without them. `without` accepts them.
-pub(crate) const UNUSED: [&str; 3] = ["restarts", "stale-messages", "priorities"];
+pub(crate) const UNUSED: [&str; 4] = ["restarts", "stale-messages", "priorities", "reelections"];
 
 /// The times for recovery in [`Scenario::with_early_deadlines`], in failure detection timeouts.
 const EARLY_DEADLINES: [u64; 3] = [6, 12, 25];
@@ -83,9 +100,11 @@ pub(crate) const WITHOUT: Param = Param {
     shape: Shape::Names,
     default: DefaultValue::Value(Literal::Text("none")),
     doc: "the mechanisms that the `auto` strategy must not use: \"parameters\", \"boundaries\", \"environment\", \
-          \"modes\", \"leases\", \"guarantees\", \"liveness\", \"aimed\", \"periodic\", \"bursts\", \"triggers\", \
-          \"failovers\", \"reelections\", \"blackouts\", \"commands\", \"disk-loss\" or \"late-messages\"; for \
-          programs also \"outages\", \"patterns\", \"crash-sites\" or \"branches\"; it never uses \"restarts\", \"stale-messages\" or \"priorities\"",
+          \"modes\", \"combinations\", \"leases\", \"guarantees\", \"liveness\", \"aimed\", \"churn\", \"mute\", \
+          \"periodic\", \"bursts\", \"triggers\", \"failovers\", \"old-messages\", \"power-cuts\", \"blackouts\", \
+          \"commands\", \"disk-loss\" or \"late-messages\"; for programs also \"outages\", \"patterns\", \
+          \"crash-sites\" or \"branches\"; it never uses \"restarts\", \"stale-messages\", \"priorities\" or \
+          \"reelections\"",
 };
 
 /// Returns the names of the mechanisms.
@@ -158,6 +177,19 @@ impl Selection {
                 selection.add(FAULTS, density, disabled, rng);
             }
         }
+        // Each of these shapes the whole run, and other faults would undo what it sets up.
+        let exclusive = EXCLUSIVE.iter().find(|(name, _)| selection.has(name));
+        if let Some((chosen, companions)) = exclusive {
+            let is_other = |name: &str| EXCLUSIVE.iter().any(|(other, _)| *other == name && other != chosen);
+            selection
+                .0
+                .retain(|name| SETUP.iter().any(|(setup, _)| setup == name) && !is_other(name) && *name != "aimed");
+            selection.add(companions, 100, disabled, rng);
+        }
+        if selection.has("combinations") {
+            let missing = Vec::from_iter(COMBINED.iter().filter(|(name, _)| !selection.has(name)).copied());
+            selection.add(&missing, 100, disabled, rng);
+        }
         selection
     }
 
@@ -192,8 +224,9 @@ impl Scenario {
         selection
     }
 
-    /// Samples one of the modes whose parameters the file leaves free, or sets as the mode does.
-    fn sample_mode(&self, swarm: &Swarm, rng: &mut Stream) -> Option<Mode> {
+    /// Samples modes whose parameters the file leaves free, or sets as the mode does. If they
+    /// disagree about a parameter, the first one decides.
+    fn sample_modes(&self, count: u64, swarm: &Swarm, rng: &mut Stream) -> Vec<Mode> {
         let protocol = self.protocol;
         let is_possible = |mode: &&Mode| {
             mode.param_values(protocol.params).iter().all(|(name, values)| {
@@ -203,7 +236,7 @@ impl Scenario {
         };
         let mut modes: Vec<&Mode> = protocol.hunt.modes.iter().collect();
         rng.shuffle(&mut modes);
-        modes.into_iter().find(is_possible).copied()
+        modes.into_iter().filter(is_possible).take(count as usize).copied().collect()
     }
 
     /// Returns the scenario that the `auto` strategy generates for a seed.
@@ -212,16 +245,18 @@ impl Scenario {
         let mut selection = self.select(rng);
         let swarm = self.swarm.clone().unwrap_or(Swarm::ALL);
         let has_mode = selection.has("modes") && selection.has("parameters") && self.freedom.is_minimal();
-        let mode = has_mode.then(|| self.sample_mode(&swarm, rng)).flatten();
+        let count = if selection.has("combinations") { rng.between(2, MAX_MODES) } else { 1 };
+        let modes = if has_mode { self.sample_modes(count, &swarm, rng) } else { Vec::new() };
         let checks_guarantees = selection.has("guarantees") && self.freedom.is_minimal();
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..self.clone() };
         run.plan.faults.retain(|_| sample::percent(rng, 50));
-        let time_scale = setup::sample(&mut run, &selection, mode, &swarm, seed);
+        let time_scale = setup::sample(&mut run, &selection, &modes, &swarm, seed);
 
         let model = run.fault_model();
         let under_way = model.under_way.or_else(|| run.rejects_delays(model.patience).then_some(Span::ZERO));
         // Faults that interfere with a mode from outside need the other events, too.
-        let focus = mode.filter(|_| sample::percent(rng, 80));
+        let is_exclusive = EXCLUSIVE.iter().any(|(name, _)| selection.has(name));
+        let focus = modes.first().copied().filter(|_| sample::percent(rng, if is_exclusive { 20 } else { 80 }));
         let messages = focus.map(|mode| mode.messages).filter(|kinds| !kinds.is_empty()).unwrap_or(model.messages);
         let scaled = FaultModel { patience: time_scale, under_way, messages, ..model.clone() };
         let mut schedule = Schedule::new(&run, &scaled, focus, rng);
@@ -232,6 +267,10 @@ impl Scenario {
         }
         schedule.generate(&selection);
         let mut faults = schedule.finish();
+        // A further mode needs its commands, and no more.
+        for mode in modes.iter().skip(usize::from(focus.is_some())).filter(|_| modes.len() > 1) {
+            faults.extend(Schedule::new(&run, &scaled, Some(*mode), rng).preferred_commands());
+        }
         faults.retain(|fault| swarm.faults.has(fault.kind.name));
         run.add_tolerated(faults);
         if checks_guarantees {
@@ -295,6 +334,16 @@ impl Scenario {
         let mut late = disruption::fault("reorder", &[("odds", "100%")]);
         late.args.set("by", Value::Delay(Delay::Uniform(by, by)));
         let plan = Plan { faults: vec![late.at(Span::nanos(1))], ..self.plan.clone() };
+        !self.misfits(&self.config, &plan).is_empty()
+    }
+
+    /// Returns whether the protocol excludes copies of messages that are overtaken by others.
+    fn rejects_duplicates(&self, later: Span) -> bool {
+        let mut copy = disruption::fault("duplicate", &[("odds", "100%")]);
+        copy.args.set("later", Value::Delay(Delay::Uniform(later, later)));
+        let faults = [copy, disruption::fault("redeliver", &[])].map(|fault| fault.at(Span::nanos(1)));
+        let mut plan = Plan { faults: faults.into(), ..self.plan.clone() };
+        plan.faults[1].args.set("max-age", Value::Span(later));
         !self.misfits(&self.config, &plan).is_empty()
     }
 

@@ -97,11 +97,14 @@ impl<'a> Schedule<'a> {
     }
 
     pub(super) fn generate(&mut self, selection: &Selection) {
-        let mechanisms: [Mechanism<Self>; 11] = [
+        let mechanisms: [Mechanism<Self>; 14] = [
             ("modes", 1, Self::mode),
             ("disk-loss", 1, Self::disk_loss),
             ("failovers", 2, Self::failovers),
-            ("reelections", 1, Self::reelections),
+            ("churn", 1, Self::churn),
+            ("mute", 2, Self::mute),
+            ("old-messages", 1, Self::old_messages),
+            ("power-cuts", 1, Self::power_cuts),
             ("blackouts", 1, Self::blackouts),
             ("commands", 2, Self::commands),
             ("late-messages", 1, Self::late_messages),
@@ -119,6 +122,14 @@ impl<'a> Schedule<'a> {
         // Drift matters only if it lasts as long as a lease, so some runs have it throughout.
         if percent(self.from.rng, if self.from.model.jumps { 5 } else { 40 }) {
             self.drifting_clocks(self.run.plan.nodes);
+        }
+        self.faults
+    }
+
+    /// Returns the commands that the mode prefers, if there are any.
+    pub(super) fn preferred_commands(mut self) -> Vec<PlannedFault> {
+        if self.from.model.commands.iter().any(|command| self.from.preferred.contains(command)) {
+            self.commands();
         }
         self.faults
     }
@@ -209,6 +220,11 @@ impl<'a> Schedule<'a> {
         let any_type = self.from.model.for_ever;
         let is_tolerated = any_type || self.run.takes(ExtraFault::PermanentCrashes);
         if self.run.plan.heal.is_none() || !is_tolerated || percent(self.from.rng, 50) {
+            return;
+        }
+        // A node that never returns takes its copies with it, which adds to those of a lost disk.
+        let has_lost_disk = self.faults.iter().chain(&self.run.plan.faults).any(loses_disk);
+        if has_lost_disk && !any_type && !self.run.takes(ExtraFault::LostDisks) {
             return;
         }
         let node = if self.from.model.leaders && percent(self.from.rng, 50) { "leader" } else { "random" };

@@ -4,8 +4,8 @@
 //! ranges. A run with a heal also checks liveness, and stays close to the defaults.
 
 use shaketable_sim::param::{Args, DefaultValue, Param, Shape, Value};
-use shaketable_sim::plan::Heal;
 use shaketable_sim::plan::guarantee::LEASES;
+use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::Mode;
 use shaketable_sim::rng::{Delay, Seed, Stream};
 use shaketable_sim::swarm::{Swarm, TunableParam};
@@ -26,6 +26,9 @@ const RECOVERY: u64 = 60;
 /// The longest faulty period, in failure detection timeouts.
 const LONGEST: u64 = 25;
 
+/// The duration of a run with the mechanism `churn`, in round trips.
+const CHURN: u64 = 130;
+
 /// The limit on pending events. A generated run has few clients, so more is a message storm.
 const PENDING: u64 = 50_000;
 
@@ -35,7 +38,7 @@ pub(crate) fn smallest_cluster(most: usize, fits: impl FnMut(&usize) -> bool) ->
 }
 
 /// Returns the time scale of the run's faults.
-pub(super) fn sample(run: &mut Scenario, selection: &Selection, mode: Option<Mode>, swarm: &Swarm, seed: Seed) -> Span {
+pub(super) fn sample(run: &mut Scenario, selection: &Selection, modes: &[Mode], swarm: &Swarm, seed: Seed) -> Span {
     let is_free =
         |param: &&str| run.config.get(param).is_none() && swarm.config.has(param) && selection.has("parameters");
     if let Some(param) = run.protocol.seed_param.filter(is_free) {
@@ -53,7 +56,7 @@ pub(super) fn sample(run: &mut Scenario, selection: &Selection, mode: Option<Mod
     let sets_duration = run.freedom.leaves_timing();
     let heals = run.plan.heal.is_some() || (sets_duration && selection.has("liveness"));
     if selection.has("parameters") {
-        parameters(run, mode, swarm, heals, selection.has("boundaries"), rng);
+        parameters(run, modes, swarm, heals, selection, rng);
     }
     if run.freedom.may_sample("limits", "pending") && run.plan.nodes <= 20 {
         run.plan.limits.pending = PENDING;
@@ -72,15 +75,26 @@ pub(super) fn sample(run: &mut Scenario, selection: &Selection, mode: Option<Mod
         run.plan.duration = if heals { faulty + heal.within } else { faulty };
     }
     if selection.has("environment") {
-        clients::sample(run, mode, timeout, rng);
+        clients::sample(run, modes.first().copied(), selection.has("churn"), timeout, rng);
         let before = run.plan.clone();
         hardware(run, swarm, timeout, heals, rng);
         // The protocol may reject latencies that exceed its assumptions.
         if !run.misfits(&run.config, &run.plan).is_empty() {
             run.plan = before;
         }
+        if selection.has("churn") && !heals {
+            clients::await_requests(run, timeout, rng);
+        }
+    }
+    if selection.has("churn") && sets_duration && !heals {
+        run.plan.duration = round_trip(&run.plan).times(CHURN).clamp(timeout.times(3), timeout.times(LONGEST));
     }
     unit
+}
+
+/// Returns the longest time of a request that is answered after a sync.
+pub(super) fn round_trip(plan: &Plan) -> Span {
+    (plan.network.delay.longest().times(2) + plan.disk.sync.longest()).max(Span::millis(1))
 }
 
 /// Samples one of the protocol's timeouts. A fault must last about as long as a timeout to
@@ -96,14 +110,7 @@ pub(super) fn time_scale(run: &Scenario, rng: &mut Stream) -> Span {
 }
 
 /// Samples the protocol's parameters and the cluster size.
-fn parameters(
-    run: &mut Scenario,
-    mode: Option<Mode>,
-    swarm: &Swarm,
-    heals: bool,
-    at_boundaries: bool,
-    rng: &mut Stream,
-) {
+fn parameters(run: &mut Scenario, modes: &[Mode], swarm: &Swarm, heals: bool, selection: &Selection, rng: &mut Stream) {
     let (protocol, own) = (run.protocol, run.fault_model());
     let is_free = |param: &&Param| {
         run.freedom.may_sample(protocol.name, param.name)
@@ -111,7 +118,7 @@ fn parameters(
             && !protocol.fixed.contains(&param.name)
     };
     let free: Vec<&Param> = protocol.params.iter().filter(is_free).collect();
-    let mut of_mode = mode.map(|mode| mode.param_values(protocol.params)).unwrap_or_default();
+    let mut of_mode = Vec::from_iter(modes.iter().rev().flat_map(|mode| mode.param_values(protocol.params)));
     of_mode.retain(|(name, _)| free.iter().any(|param| param.name == *name));
     // Faults and scripts in the file may name any node of the default size.
     let named = ["nodes", "fault", "clients.script"].iter().any(|key| run.freedom.states(key));
@@ -122,7 +129,7 @@ fn parameters(
         for param in &free {
             let listed = protocol.dials.iter().find(|tunable| tunable.param == param.name);
             let is_mode = listed.is_some() || matches!(param.shape, Shape::Choice(_));
-            if at_boundaries
+            if selection.has("boundaries")
                 && percent(rng, 70)
                 && let Some(value) = boundary(param, &config, heals, rng)
             {
@@ -142,7 +149,8 @@ fn parameters(
         let nodes = if named {
             Some(run.plan.nodes).filter(&mut fits)
         } else {
-            let extra = rng.weighted(&[10, 4, 8, 2, 1]).max(mode.map_or(0, |mode| mode.spare_nodes));
+            let extra = rng.weighted(&[if selection.has("churn") { 35 } else { 10 }, 4, 8, 2, 1]);
+            let extra = modes.iter().map(|mode| mode.spare_nodes).fold(extra, usize::max);
             smallest_cluster(run.plan.nodes + 4, &mut fits)
                 .map(|smallest| Some(smallest + extra).filter(&mut fits).unwrap_or(smallest))
         };

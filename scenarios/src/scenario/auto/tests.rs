@@ -10,6 +10,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Ppm;
 
 use super::{FAULTS, SETUP, UNUSED, WITHOUT, mechanisms};
+use crate::execution::run_once::Subject;
 use crate::scale::scaled;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
@@ -34,7 +35,8 @@ fn each_mechanism_adds_its_faults() {
         ("bursts", "isolate = "),
         ("triggers", "node = \"it\""),
         ("failovers", "from = \"leader\""),
-        ("reelections", "odds = \"100%\""),
+        ("old-messages", "redeliver = "),
+        ("power-cuts", "unsynced "),
         ("blackouts", "leader-changes = 2"),
         ("commands", "transfer = "),
         ("disk-loss", "wipe = "),
@@ -246,4 +248,62 @@ fn a_complete_scenario_is_checked_for_linearizability_if_it_meets_the_conditions
     let patient = "[queue]\nsuspect-after = \"10s\"\n";
     assert!(is_checked(patient) && !is_checked(""));
     assert!(!is_checked(&format!("{patient}[check]\nlinearizable = false\n")));
+}
+
+#[test]
+fn the_recorded_faults_of_a_reactive_run_replay_exactly_sampled() {
+    let (tables, mut kinds) = (Tables::shipped(), std::collections::BTreeSet::new());
+    for protocol in ["raft", "paxos", "dynamo"] {
+        let runs = (0..).zip(generated(&minimal(protocol, &[], &tables), 1_000).collect::<Vec<_>>());
+        let reactive = runs.filter(|(_, run)| has_fault(run, &["redeliver"]) && run.plan.heal.is_none());
+        for (seed, mut scenario) in reactive.take(scaled(3, 60)) {
+            let first = Subject::own(&scenario).run(Seed(seed), None);
+            scenario.plan.faults = scenario.as_struck(&first.applied);
+            let second = Subject::own(&scenario).run(Seed(seed), None);
+            assert_eq!((first.digest, &first.applied), (second.digest, &second.applied), "{protocol}, seed {seed}");
+            kinds.extend(first.applied.iter().filter(|fault| fault.acted > 0).map(|fault| fault.kind));
+        }
+    }
+    assert!(kinds.contains("redeliver") && kinds.contains("client-request"), "{kinds:?}");
+}
+
+#[test]
+fn ordered_links_and_synchronous_protocols_get_no_old_messages() {
+    let tables = Tables::shipped();
+    let redelivers = |scenario: &Scenario| generated(scenario, 40).any(|run| has_fault(&run, &["redeliver"]));
+    let fifo =
+        load(Path::new("s.toml"), "protocol = \"raft\"\n[network]\norder = \"fifo\"\n", &tables).expect("it loads");
+    assert!(redelivers(&minimal("raft", &[], &tables)) && !redelivers(&fifo));
+    assert!(!redelivers(&minimal("zab", &[], &tables)) && !redelivers(&minimal("three-phase", &[], &tables)));
+}
+
+#[test]
+fn a_run_can_combine_modes() {
+    let tables = Tables::shipped();
+    let combines = |without: &[&str]| {
+        let is_lease = |run: &Scenario| run.config.choice("read") == "lease";
+        let changes = |run: &Scenario| run.config.choice("membership") != "fixed" && has_fault(run, &["reconfigure"]);
+        generated(&minimal("raft", without, &tables), 400).filter(|run| is_lease(run) && changes(run)).count()
+    };
+    assert!(combines(&[]) > combines(&["combinations"]));
+}
+
+#[test]
+fn raft_with_plain_elections_need_not_recover_from_a_removal_or_a_permanent_cut() {
+    let tables = Tables::shipped();
+    let disrupts = |elections: &str| {
+        let text = format!("protocol = \"raft\"\n[raft]\nelections = \"{elections}\"\n[heal]\n");
+        let runs = Vec::from_iter(generated(&load(Path::new("s.toml"), &text, &tables).expect("it loads"), 300));
+        let has_cut = |run: &Scenario| run.plan.faults.iter().any(PlannedFault::is_permanent_partial_cut);
+        [runs.iter().any(|run| has_fault(run, &["reconfigure"])), runs.iter().any(has_cut)]
+    };
+    assert_eq!([disrupts("plain"), disrupts("pre-vote")], [[false; 2], [true; 2]]);
+}
+
+#[test]
+fn a_permanent_crash_does_not_add_to_a_lost_disk() {
+    let scenario = minimal("mapreduce", &[], &Tables::shipped());
+    for run in [1_799_080_000_308, 1_799_080_005_299].map(|seed| scenario.generate(Seed(seed))) {
+        assert!(has_fault(&run, &["wipe"]) && run.plan.faults.iter().all(|fault| !fault.permanent));
+    }
 }

@@ -2,11 +2,11 @@
 //! when it is injected.
 
 use shaketable_sim::faults::target::Target;
-use shaketable_sim::faults::trigger::{Trigger, WHEN};
+use shaketable_sim::faults::trigger::{DEPOSED_LEADER, SURPRISE, Trigger, UNSYNCED, WHEN};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault, SCHEDULE, Start};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, Value, nearest, suggest};
-use shaketable_sim::protocol::internal::{CrashSite, HOSTED_FAULTS};
+use shaketable_sim::protocol::internal::{CrashSite, HOSTED_FAULTS, is_protocol_fault};
 use shaketable_sim::time::{Instant, Span};
 
 use super::sections::Sections;
@@ -117,6 +117,7 @@ impl Parser<'_> {
         if self.tables.fault(kind.name).is_none() {
             self.validate_hosted_fault(entry);
         }
+        self.validate_reactive(entry, kind);
         let raw = &entry.value;
         let mut own: Vec<&str> = sections.protocol.iter().flat_map(|protocol| protocol.target_names()).collect();
         if self.runs_programs() && sections.protocol.is_none() {
@@ -153,8 +154,12 @@ impl Parser<'_> {
             self.validate_trigger_targets(kind, raw, &args, start);
         }
         let of_trigger = raw.get("on-message").and_then(|trigger| trigger.get("kind"));
-        let of_link = raw.get("message").filter(|_| FAULTS.iter().any(|known| known.name == kind.name));
-        of_link.into_iter().chain(of_trigger).for_each(|name| self.validate_message(name, sections));
+        let of_link = raw
+            .get("message")
+            .filter(|_| is_protocol_fault(kind) || FAULTS.iter().any(|known| known.name == kind.name));
+        of_link.into_iter().for_each(|name| self.validate_message(name, "", sections));
+        let prefix = if self.runs_programs() { "" } else { UNSYNCED };
+        of_trigger.into_iter().for_each(|name| self.validate_message(name, prefix, sections));
         self.validate_lasting(kind, raw, &args);
         self.validate_window(raw, &args, sections);
         if self.errors.len() > before {
@@ -248,6 +253,8 @@ impl Parser<'_> {
     fn validate_milestone(&mut self, entry: &Entry, args: &Args, sections: &Sections) {
         let (Some(raw), Some(protocol)) = (entry.value.get("after"), sections.protocol) else { return };
         let Some(Value::Text(name)) = args.get("after") else { return }; // Reported when its shape was read.
+        let occasions = [DEPOSED_LEADER, SURPRISE].into_iter().filter(|_| !self.runs_programs());
+        let known = Vec::from_iter(protocol.milestones.iter().map(|milestone| milestone.name).chain(occasions));
         if let Some((program, _)) = self.program.as_ref().filter(|_| name.starts_with(CrashSite::PREFIX)) {
             if !has_crash_sites(program) {
                 self.error(raw.error("crash sites are not enabled").help("write `crash-sites = true` in [program]"));
@@ -257,8 +264,7 @@ impl Parser<'_> {
                 let help = "name the groups in [program], as in `clock-readings = [\"server\"]`";
                 self.error(raw.error("no group tracks its clock readings").help(help));
             }
-        } else if !self.is_property(name) && protocol.milestones.iter().all(|milestone| milestone.name != *name) {
-            let known = protocol.milestones.iter().map(|milestone| milestone.name);
+        } else if !self.is_property(name) && !known.contains(&name.as_str()) {
             let error = raw.error(format!("{} has no milestone `{name}`", protocol.name));
             self.error(error.help(suggest(name, known)));
         }
@@ -266,17 +272,18 @@ impl Parser<'_> {
 
     /// Reports a message type that the protocol does not have. A custom protocol may declare only
     /// some of its types, so only a misspelling of those is an error. A saved case must load as it
-    /// was written.
-    fn validate_message(&mut self, raw: &Raw, sections: &Sections) {
+    /// was written. The name may begin with `prefix`.
+    fn validate_message(&mut self, raw: &Raw, prefix: &str, sections: &Sections) {
         let (RawKind::Text(name), Some(protocol), None) = (&raw.kind, sections.protocol, self.root.get("recorded"))
         else {
             return;
         };
+        let name = name.strip_prefix(prefix).unwrap_or(name);
         let known = || protocol.messages.iter().copied().chain(["Request", "Answer"]);
         // `Vote/5` is of the fifth Raft group. Protocols list only the first groups.
         let listed = match name.rsplit_once('/') {
             Some((base, group)) if matches!(group.parse(), Ok(2..=8_u8)) => format!("{base}/2"),
-            _ => name.clone(),
+            _ => name.to_owned(),
         };
         let is_request = self.runs_programs() && protocol.lists_all_messages && name.starts_with(REQUEST_PREFIX);
         if is_request || known().any(|kind| kind == name || kind == listed) {

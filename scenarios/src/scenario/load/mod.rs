@@ -35,6 +35,7 @@ mod minimal;
 mod overrides;
 mod program;
 pub(super) mod raw;
+mod reactive;
 pub(super) mod safeguards;
 mod sections;
 mod seeds;

@@ -12,7 +12,7 @@
 //! The modules:
 //!
 //! - `scheduling` divides the budget among scenarios, and `sources` makes the runs of each.
-//!   `shares` divides it among those.
+//!   `shares` divides it among those. For protocols, `lookahead` begins them before they are due.
 //! - For programs, `patterns`, `sites`, `requests` and `races` are the list that comes first,
 //!   `progress` says how far it is, and an `archive` keeps moments to branch at.
 //! - `counting` takes the results. `finds` keeps the cheapest case of each failure, `reduction`
@@ -34,6 +34,7 @@ mod finds;
 mod known_failures;
 mod ledger;
 mod limits;
+mod lookahead;
 mod merge;
 mod origin;
 mod patterns;
@@ -130,6 +131,7 @@ pub(crate) struct Hunt<'a> {
     saved_at: Instant,
     /// A run whose failure is saved, but whose further work was cancelled.
     uncounted: Option<(PreparedRun<'a>, Finished)>,
+    early: lookahead::EarlyResults,
     /// The cases that this start has reported.
     announced: Vec<Evidence>,
     clocks: Vec<Clock>,
@@ -139,6 +141,13 @@ pub(crate) struct Hunt<'a> {
     yields: Yields,
     removals: Removals,
     troubles: Vec<String>,
+}
+
+/// The outcome of taking one result.
+struct Step {
+    is_taken: bool,
+    /// Whether the runs that were prepared with it are still the right ones.
+    may_continue: bool,
 }
 
 /// The result of one start of a hunt.
@@ -192,6 +201,7 @@ impl<'a> Hunt<'a> {
             state,
             saved_at: Instant::now(),
             uncounted: None,
+            early: lookahead::EarlyResults::new(),
             announced: Vec::new(),
             clocks: vec![Clock::default(); scenarios.len()],
             audit: Audit::new(scenarios.iter()).without_first_check(),
@@ -238,14 +248,18 @@ impl<'a> Hunt<'a> {
                 break;
             }
             if self.state.rest.is_empty() {
-                self.state.rest = self.round();
+                self.state.rest = self.round(&self.state.lanes, &self.state.canaries);
             }
             if self.state.rest.is_empty() {
                 break;
             }
             let known = self.state.finds.clone();
-            let due = first_runs(&self.state.rest, runner.budget.runs - self.state.runs());
-            self.run_all(runner, &due, &|state| drop(state.rest.pop_front()));
+            if self.can_look_ahead() {
+                self.run_ahead(runner);
+            } else {
+                let due = first_runs(&self.state.rest, runner.budget.runs - self.state.runs());
+                self.run_all(runner, &due, &|state| drop(state.rest.pop_front()));
+            }
             self.announce_reduced(runner);
             let is_pause = self.state.rest.is_empty() || runner.is_spent(self.state.runs());
             if is_pause && !self.must_stop() && !self.has_failed_fast() {
@@ -303,42 +317,50 @@ impl<'a> Hunt<'a> {
         };
         let mut taken = 0;
         ahead.in_order(&[runs.len() as u64], &halt, work, |item, finished| {
-            let one = &runs[item.place as usize];
-            let known = self.known_failures(one.lane, one.place);
-            let plan = self.state.lanes[one.lane].premises();
-            let result = match one.bug {
-                Some(bug) => {
-                    self.take_canary(one, bug, &finished.attempt);
-                    Ok(())
-                }
-                None => self.take(runner, one.clone(), finished),
-            };
-            let is_replanned = plan != self.state.lanes[one.lane].premises();
-            if result.is_ok() {
-                taken += 1;
-                advance(&mut self.state);
-                if is_replanned {
-                    self.state.rest.retain(|due| due.lane != one.lane);
-                }
-                if self.saved_at.elapsed() >= SAVE_INTERVAL {
-                    self.save_state_early();
-                }
-                (self.watch)(Event::Progress(&self.state));
-            }
+            let step = self.take_due(runner, &runs[item.place as usize], finished, advance);
+            taken += usize::from(step.is_taken);
             // How many later runs have already begun depends on timing, so none of them counts.
-            let is_over = result.is_err() || self.must_stop();
-            abandoned.store(is_over, Ordering::Relaxed);
-            // The remaining runs were prepared without a failure that has just become known.
-            let is_outdated = is_replanned || known != self.known_failures(one.lane, one.place);
-            let must_announce = !self.removals.unannounced.is_empty();
-            if is_over || is_outdated || must_announce { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            abandoned.store(!step.is_taken || self.must_stop(), Ordering::Relaxed);
+            if step.may_continue { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
         taken
     }
 
+    /// Takes the result of the run that is due, and then calls `advance`.
+    fn take_due(
+        &mut self,
+        runner: Runner<'_>,
+        one: &PreparedRun<'a>,
+        finished: Finished,
+        advance: &dyn Fn(&mut State),
+    ) -> Step {
+        let known = self.known_failures(one.lane, one.place);
+        let plan = self.state.lanes[one.lane].premises();
+        match one.bug {
+            Some(bug) => self.take_canary(one, bug, &finished.attempt),
+            None if self.take(runner, one.clone(), finished).is_ok() => {}
+            None => return Step { is_taken: false, may_continue: false },
+        }
+        let is_replanned = plan != self.state.lanes[one.lane].premises();
+        advance(&mut self.state);
+        if is_replanned {
+            self.state.rest.retain(|due| due.lane != one.lane);
+        }
+        if self.saved_at.elapsed() >= SAVE_INTERVAL {
+            self.save_state_early();
+        }
+        (self.watch)(Event::Progress(&self.state));
+        // The remaining runs were prepared without a failure that has just become known.
+        let is_outdated = is_replanned || known != self.known_failures(one.lane, one.place);
+        if is_outdated {
+            self.early.clear();
+        }
+        let must_announce = !self.removals.unannounced.is_empty();
+        Step { is_taken: true, may_continue: !self.must_stop() && !is_outdated && !must_announce }
+    }
+
     /// Returns the runs of the next round, with its canary runs first.
-    fn round(&self) -> VecDeque<DueRun> {
-        let lanes = &self.state.lanes;
+    fn round(&self, lanes: &[Lane], canaries: &[Canary]) -> VecDeque<DueRun> {
         let turn = |lane: usize| {
             let due =
                 |(place, made)| DueRun { lane, place, bug: None, made: (made != RunOrigin::Anew).then_some(made) };
@@ -346,7 +368,7 @@ impl<'a> Hunt<'a> {
         };
         let has_runs = |lane: usize| !self.sources[lane].is_exhausted(&lanes[lane]);
         let turns: Vec<Vec<DueRun>> = scheduling::next(lanes, &has_runs).into_iter().map(turn).collect();
-        let canaries = canary::canary_runs(&turns.concat(), self.scenarios, &self.state.canaries);
+        let canaries = canary::canary_runs(&turns.concat(), self.scenarios, canaries);
         canaries.into_iter().chain(scheduling::order(lanes, turns)).collect()
     }
 

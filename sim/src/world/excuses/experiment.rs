@@ -8,6 +8,7 @@ use std::mem::take;
 use std::panic::{self, AssertUnwindSafe};
 
 use crate::faults::hosted::HOSTED_FAULTS;
+use crate::faults::protocols::PROTOCOL_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
 use crate::outcome::{ClockSuspect, Diagnosis, Outcome};
 use crate::param::Value;
@@ -193,7 +194,8 @@ impl Core<'_> {
         if plan.checks_beyond_assumptions() {
             return false;
         }
-        let known = || FAULTS.iter().chain(HOSTED_FAULTS.iter().filter(|_| self.hosted.is_some()));
+        let known =
+            || FAULTS.iter().chain(&PROTOCOL_FAULTS).chain(HOSTED_FAULTS.iter().filter(|_| self.hosted.is_some()));
         let custom = |fault: &PlannedFault| known().all(|known| known.name != fault.kind.name);
         // For these programs, the run without clock faults only explains a violation.
         let tolerates_clocks = self.hosting().is_some_and(|hosting| !hosting.relies_on_clock);

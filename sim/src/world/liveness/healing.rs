@@ -129,7 +129,9 @@ impl Core<'_> {
     pub(super) fn require_quorum(&mut self) -> bool {
         let Some(healed) = self.healed.as_ref().filter(|_| !self.plan.checks_beyond_assumptions()) else { return true };
         let (views, core) = (self.membership_views(), self.core_since(healed, &self.observed_health()));
-        views.without_quorum(&core).inspect(|voters| self.on_lost_quorum(&core, voters)).is_none()
+        let former = self.former_views(&core);
+        let lacking = [&views].into_iter().chain(&former).find_map(|views| views.without_quorum(&core));
+        lacking.inspect(|voters| self.on_lost_quorum(&core, voters)).is_none()
     }
 
     /// Returns the nodes that must have recovered. Under a stable leader, a member needs only its

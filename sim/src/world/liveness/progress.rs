@@ -23,6 +23,9 @@ pub(in crate::world) struct Progress {
     bound: Span,
     /// The nodes that are an undisturbed quorum, and since when.
     quorum: Option<(Instant, BTreeSet<NodeId>)>,
+    /// The last change of the faults, if `quorum` does not reflect it yet. While clients are being
+    /// served, most changes are followed by another before any check needs the quorum.
+    pending_change: Option<Instant>,
     /// When a client was last answered.
     served: Instant,
     /// When the work that ended faults have delayed is complete.
@@ -41,6 +44,7 @@ impl Progress {
         Some(Progress {
             bound: bound.max(asked_all),
             quorum: None,
+            pending_change: None,
             served: Instant::ZERO,
             delayed_until: Instant::ZERO,
         })
@@ -67,11 +71,28 @@ impl Core<'_> {
 
     /// A fault has been injected or has ended: the quorum that works undisturbed may be another.
     pub(in crate::world) fn note_faults(&mut self) {
-        if self.progress.is_none() || self.healed.is_some() {
+        let Some(progress) = self.progress.as_mut().filter(|_| self.healed.is_none()) else { return };
+        if self.now.since(progress.served) <= self.plan.clients.timeout {
+            (progress.quorum, progress.pending_change) = (None, Some(self.now));
             return;
         }
         self.check_progress();
-        let now = self.now;
+        self.update_quorum(self.now);
+    }
+
+    fn apply_pending_change(&mut self) {
+        if let Some(at) = self.progress.as_mut().and_then(|progress| progress.pending_change.take()) {
+            self.update_quorum(at);
+        }
+    }
+
+    /// Old messages can cause or delay elections, like any other fault.
+    pub(in crate::world) fn note_disturbance(&mut self) {
+        self.progress.iter_mut().for_each(|progress| progress.served = self.now);
+    }
+
+    /// Finds the undisturbed quorum after the faults have changed at this time.
+    fn update_quorum(&mut self, changed: Instant) {
         let health = self.present_health();
         let clients_cut = health.faulty_links().any(|link| !matches!(link, (Endpoint::Node(_), Endpoint::Node(_))));
         let core: BTreeSet<NodeId> = if health.degrading.is_empty() && !clients_cut && !self.has_backlog() {
@@ -83,7 +104,7 @@ impl Core<'_> {
         let works = |nodes: &BTreeSet<NodeId>| !nodes.is_empty() && views.without_quorum(nodes).is_none();
         let Some(progress) = &mut self.progress else { return };
         let before = progress.quorum.take().map(|(since, quorum)| (since, &quorum & &core));
-        progress.quorum = before.filter(|(_, quorum)| works(quorum)).or(works(&core).then_some((now, core)));
+        progress.quorum = before.filter(|(_, quorum)| works(quorum)).or(works(&core).then_some((changed, core)));
     }
 
     /// A fault restarts a node without keeping it down. Like a crashed node, it is disturbed.
@@ -96,10 +117,11 @@ impl Core<'_> {
     /// A fault is about to begin or end. Time in which the cluster was degraded, or the service was
     /// cut off from its leader, does not count against the quorum afterwards.
     pub(in crate::world) fn before_fault_change(&mut self) {
-        let Some(Progress { quorum: Some((_, quorum)), served, .. }) = &self.progress else { return };
-        if self.now.since(*served) <= self.plan.clients.timeout {
+        if self.progress.as_ref().is_none_or(|progress| self.now.since(progress.served) <= self.plan.clients.timeout) {
             return;
         }
+        self.apply_pending_change();
+        let Some(Progress { quorum: Some((_, quorum)), .. }) = &self.progress else { return };
         let health = self.present_health();
         if !health.degrading.is_empty()
             || self.has_backlog()
@@ -126,7 +148,8 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn check_progress(&mut self) {
-        let Some(Progress { bound, quorum: Some((since, quorum)), served, delayed_until }) = &self.progress else {
+        self.apply_pending_change();
+        let Some(Progress { bound, quorum: Some((since, quorum)), served, delayed_until, .. }) = &self.progress else {
             return;
         };
         let from = *served.max(since).max(delayed_until);

@@ -41,11 +41,13 @@ impl Core<'_> {
         let leads = |node: &NodeId| {
             self.machines[node.index()].observation.role == Role::Leader || group_leaders.contains(node)
         };
-        for leader in NodeId::all(self.plan.nodes).filter(runs).filter(leads).map(Endpoint::Node) {
+        for node in NodeId::all(self.plan.nodes).filter(runs).filter(leads) {
+            let leader = Endpoint::Node(node);
             let follows = |node: &&NodeId| {
                 runs(node) && !self.is_lost(**node) && health.link(leader, Endpoint::Node(**node)) != Grade::Failed
             };
-            let reaches = |set: &VoterSet| set.members.iter().filter(follows).count() >= set.quorum;
+            let quorum = |set: &VoterSet| self.nodes().commit_quorum(node, set);
+            let reaches = |set: &VoterSet| set.members.iter().filter(follows).count() >= quorum(set);
             let sets = || views.voter_sets.iter().flatten();
             // A leader without a quorum has to be replaced, so it excuses nothing. But it may keep
             // the present members if it cannot reach a quorum of those that an operator wants.

@@ -9,6 +9,7 @@ use crate::id::{ClientId, Endpoint, NodeId};
 use crate::node::{Cluster, Role, VoterSet};
 use crate::run_counts::RunsBy;
 use crate::time::{Instant, Span};
+use crate::view::Subject;
 use crate::wait::patience;
 use crate::world::Core;
 
@@ -216,6 +217,9 @@ impl Core<'_> {
         let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
         story.push(describe_reachability(&up, &self.network));
         story.extend(self.describe_bound());
+        if let (Party::Node(node), "catch-up") = (overdue, property) {
+            story.push(Subject::Node(self.with_node_names(&node.to_string())).line());
+        }
         self.fail("liveness", property.to_owned(), story);
     }
 }

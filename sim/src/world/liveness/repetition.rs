@@ -1,8 +1,9 @@
-//! Makes waiting clients repeat their requests, so that the end of each wait is observed.
+//! Makes waiting clients repeat their requests, so that the end of each wait is observed. Also
+//! carries out the fault `client-request`.
 
 use super::overtime::Overtime;
 use super::rule::Party;
-use crate::id::{ClientId, OpId};
+use crate::id::{ClientId, NodeId, OpId};
 use crate::time::{Instant, Span};
 use crate::wait::patience;
 use crate::workload::NextRequest;
@@ -40,6 +41,37 @@ impl Core<'_> {
             if self.clients[client.index()].waits_for().is_none() && self.repetition(client, self.now).is_some() {
                 self.wake_at(client, self.now);
             }
+        }
+    }
+
+    /// Wakes an idle client for each of these nodes, and returns their number.
+    pub(in crate::world) fn request_operations(&mut self, nodes: &[NodeId], is_read: Option<bool>) -> u64 {
+        let clients = &self.plan.clients;
+        let end = self.clients_until.min(Instant::ZERO + self.plan.duration);
+        if clients.open || self.hosted.is_some() || !(clients.start..end).contains(&self.now) {
+            return 0;
+        }
+        let is_idle = |index: &usize| {
+            let client = &self.clients[*index];
+            client.waits_for().is_none() && client.requested.is_none() && self.turn(*index) == NextRequest::Paced
+        };
+        let idle = Vec::from_iter((0..self.clients.len()).filter(is_idle).take(nodes.len()));
+        for (&index, &node) in idle.iter().zip(nodes) {
+            self.clients[index].requested = Some((node, is_read));
+            self.wake_at(ClientId::at(index), self.now);
+        }
+        idle.len() as u64
+    }
+
+    /// Makes a client's next operation the requested one. A workload without operations of that
+    /// class continues with its next one.
+    #[cold]
+    pub(in crate::world) fn prepare_requested(&mut self, client: ClientId) {
+        let state = &mut self.clients[client.index()];
+        let Some((node, is_read)) = state.requested.take() else { return };
+        state.target = node;
+        if let Some(is_read) = is_read {
+            self.operations.repeat(OpId { client, seq: state.seq + 1 }, is_read, self.now, &mut state.op_rng);
         }
     }
 

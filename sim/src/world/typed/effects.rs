@@ -112,6 +112,13 @@ fn send<M: Message>(core: &mut Core<'_>, messages: &mut Slab<M>, from: NodeId, t
     if core.hosted.is_some() {
         core.note_send((from, to), msg, name.kind, messages.get(msg).is_routine());
     }
+    if core.archive.is_some() && from != to {
+        let copy = messages.duplicate(msg);
+        core.archive_message((from, to), name, copy).into_iter().for_each(|old| messages.discard(old));
+        if core.send_reply(from, to, msg) {
+            return;
+        }
+    }
     match core.send(from, to, msg, *name, messages.get(msg)) {
         Fate::Queued => {}
         Fate::Lost => messages.discard(msg),

@@ -4,6 +4,7 @@
 mod checks;
 mod debugging;
 mod effects;
+mod process;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::mem;
@@ -18,7 +19,7 @@ use crate::growth::with_room;
 use crate::id::{NodeId, RequestId};
 use crate::network::Name;
 use crate::node::{
-    Cluster, Ctx, Effect, EffectOf, IGNORED_COMMAND, Message, Milestone, Node, Recovered, Role, Stored, VoterSet,
+    Cluster, Ctx, Effect, EffectOf, IGNORED_COMMAND, Message, Milestone, Node, Recovered, Role, VoterSet,
 };
 use crate::plan::Plan;
 use crate::protocol::hooks::Hooks;
@@ -27,6 +28,7 @@ use crate::slab::{Handle, Slab};
 use crate::time::Span;
 use crate::timers::{Slot, TimerNames};
 use checks::Checks;
+use process::Process;
 
 #[derive(Clone)]
 pub(super) struct Typed<'a, N: Node> {
@@ -39,41 +41,6 @@ pub(super) struct Typed<'a, N: Node> {
     /// The effects of the current handler. Empty between events.
     effects: Vec<EffectOf<N>>,
     checks: Checks<'a, N>,
-}
-
-#[derive(Clone)]
-struct Process<N: Node> {
-    /// The node. While it is down, this is its last state, unless its disk was wiped.
-    state: Option<Box<N>>,
-    timers: TimerNames<N::Timer>,
-    /// The records that the disk may refer to, with consecutive ids from `first_record`.
-    records: Vec<N::Record>,
-    first_record: RecordId,
-    /// Effects that wait for a sync, oldest first.
-    awaiting_sync: VecDeque<EffectOf<N>>,
-    /// Effects that wait for the end of a pause.
-    interrupted: Vec<EffectOf<N>>,
-}
-
-impl<N: Node> Process<N> {
-    fn record(&self, id: RecordId) -> &N::Record {
-        &self.records[(id - self.first_record) as usize]
-    }
-
-    #[inline(always)]
-    fn running(&mut self) -> &mut N {
-        self.state.as_mut().expect("only a node that is up handles events")
-    }
-
-    #[inline(never)]
-    fn start(&mut self, config: &N::Config, disk: &Recovered<RecordId>, ctx: &mut Ctx<'_, N>) {
-        let read = |stored: &Stored<RecordId>| match *stored {
-            Stored::Intact(id) => Stored::Intact(self.record(id).clone()),
-            Stored::Damaged => Stored::Damaged,
-        };
-        let disk = Recovered { first_boot: disk.first_boot, records: disk.records.iter().map(read).collect() };
-        self.state = Some(Box::new(N::boot(config, disk, ctx)));
-    }
 }
 
 impl<'a, N: Node> Typed<'a, N> {
@@ -311,6 +278,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         self.messages.discard(msg);
     }
 
+    fn duplicate(&mut self, msg: Handle) -> Handle {
+        self.messages.duplicate(msg)
+    }
+
     fn record_timer(&self, core: &mut Core<'_>, node: NodeId, slot: Slot) {
         core.record_timer(node, &self.processes[node.index()].timers.name(slot));
     }
@@ -338,6 +309,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
 
     fn fault_handler(&self) -> Option<&dyn crate::protocol::internal::FaultHandler> {
         N::hosted_fault_handler(self.config)
+    }
+
+    fn commit_quorum(&self, node: NodeId, voters: &VoterSet) -> usize {
+        self.processes[node.index()].state.as_ref().map_or(voters.quorum, |state| state.commit_quorum(voters))
     }
 
     fn learners(&self, node: NodeId) -> Vec<NodeId> {

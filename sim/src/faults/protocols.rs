@@ -1,0 +1,144 @@
+//! The faults that need the messages or the clients of a protocol, so that programs lack them.
+//!
+//! They are not in [`FAULTS`](super::FAULTS), because users' own faults may have the same names.
+//!
+//! ```toml
+//! [[fault]]
+//! redeliver = { to = "it", message = "Appended", when = { role = "leader" }, times = 10 }
+//! [[fault]]
+//! client-request = { node = "it", operation = "read", after = "deposed-leader" }
+//! ```
+
+use super::settle::{end, ends, links, nodes, settle_ends, settle_node, whom};
+use super::{Action, FaultType, Impact, LinkRule, MessageFilter};
+use crate::id::{Endpoint, NodeId};
+use crate::param::{Args, DefaultValue, Literal, Param, Shape};
+use crate::rng::Delay;
+use crate::time::{Instant, Ppm, Span};
+
+static REDELIVER: [Param; 6] = [
+    end("from", "the senders"),
+    end("to", "the receivers"),
+    Param {
+        name: "message",
+        shape: Shape::Text,
+        default: DefaultValue::Absent,
+        doc: "the message type, such as \"Appended\"; by default, a random one that these links have carried",
+    },
+    Param {
+        name: "sent",
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "each link delivers its last message that was sent up to this time; by default, a random time at which \
+             a role or an epoch changed, or a fault began",
+    },
+    Param {
+        name: "max-age",
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "older messages are not delivered; no limit by default",
+    },
+    Param {
+        name: "replies",
+        shape: Shape::Count(0, 8),
+        default: DefaultValue::Value(Literal::Count(0)),
+        doc: "the number of further messages that pass cuts: the receiver's reply to the sender, the reply to that, \
+             and so on",
+    },
+];
+
+static CLIENT_REQUEST: [Param; 2] = [
+    whom("node", "the nodes that each get one request"),
+    Param {
+        name: "operation",
+        shape: Shape::Choice(&[
+            ("any", "the workload's next operation"),
+            ("read", "its next read"),
+            ("write", "its next operation that is not a read"),
+        ]),
+        default: DefaultValue::Value(Literal::Text("any")),
+        doc: "the class of the operation",
+    },
+];
+
+/// The faults that only protocols support. Their `action` is the nearest released one.
+pub static PROTOCOL_FAULTS: [FaultType; 2] = [
+    FaultType {
+        name: "redeliver",
+        doc: "delivers a copy of an earlier message on each selected link, even if the original was lost or the link \
+             is cut; ordered connections do not allow it",
+        params: &REDELIVER,
+        instantaneous: true,
+        resolve: settle_ends,
+        action: |args, _| Action::Links {
+            rule: LinkRule::Duplicate(Ppm::ONE, Delay::Fixed(Span::ZERO)),
+            about: MessageFilter::default(),
+            links: links(&ends(args, "from"), &ends(args, "to"), false),
+        },
+    },
+    FaultType {
+        name: "client-request",
+        doc: "makes an idle client send its next operation to a node at once; it has no effect on scripts and open \
+             loops",
+        params: &CLIENT_REQUEST,
+        instantaneous: true,
+        resolve: settle_node,
+        action: |args, _| Action::Jump { nodes: nodes(args), by: 0 },
+    },
+];
+
+/// Returns whether a fault is `redeliver`, and not a custom one of that name.
+pub(crate) fn is_redelivery(kind: &FaultType) -> bool {
+    std::ptr::eq(kind.params, &REDELIVER[..])
+}
+
+fn is_client_request(kind: &FaultType) -> bool {
+    std::ptr::eq(kind.params, &CLIENT_REQUEST[..])
+}
+
+/// Returns whether a fault is among [`PROTOCOL_FAULTS`].
+pub fn is_protocol_fault(kind: &FaultType) -> bool {
+    is_redelivery(kind) || is_client_request(kind)
+}
+
+/// The parameters of `redeliver`, with resolved links.
+#[derive(Clone)]
+pub(crate) struct Redelivery {
+    pub(crate) links: Vec<(NodeId, NodeId)>,
+    pub(crate) message: Option<String>,
+    pub(crate) sent: Option<Instant>,
+    pub(crate) max_age: Option<Span>,
+    pub(crate) replies: u16,
+}
+
+impl Redelivery {
+    pub(crate) fn new(args: &Args) -> Redelivery {
+        let between_nodes = |link| match link {
+            (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),
+            _ => None,
+        };
+        let links = links(&ends(args, "from"), &ends(args, "to"), false);
+        Redelivery {
+            links: links.into_iter().filter_map(between_nodes).collect(),
+            message: args.get("message").map(|_| args.text("message").to_owned()),
+            sent: Redelivery::sent(args),
+            max_age: args.get("max-age").map(|_| args.span("max-age")),
+            replies: args.count("replies") as u16,
+        }
+    }
+
+    pub(crate) fn sent(args: &Args) -> Option<Instant> {
+        args.get("sent").map(|_| Instant::ZERO + args.span("sent"))
+    }
+}
+
+/// Returns the effect of one of these faults, with resolved parameters.
+pub(super) fn impact(kind: &FaultType, args: &Args) -> Option<Impact> {
+    if is_redelivery(kind) {
+        return Some(Impact::Redeliver(Box::new(Redelivery::new(args))));
+    }
+    is_client_request(kind).then(|| {
+        let is_read = Some(args.choice("operation")).filter(|class| *class != "any").map(|class| class == "read");
+        Impact::Request { nodes: nodes(args), is_read }
+    })
+}

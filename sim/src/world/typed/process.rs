@@ -1,0 +1,42 @@
+//! The state of one node that has the protocol's own types.
+
+use std::collections::VecDeque;
+
+use crate::disk::RecordId;
+use crate::node::{Ctx, EffectOf, Node, Recovered, Stored};
+use crate::timers::TimerNames;
+
+#[derive(Clone)]
+pub(super) struct Process<N: Node> {
+    /// The node. While it is down, this is its last state, unless its disk was wiped.
+    pub(super) state: Option<Box<N>>,
+    pub(super) timers: TimerNames<N::Timer>,
+    /// The records that the disk may refer to, with consecutive ids from `first_record`.
+    pub(super) records: Vec<N::Record>,
+    pub(super) first_record: RecordId,
+    /// Effects that wait for a sync, oldest first.
+    pub(super) awaiting_sync: VecDeque<EffectOf<N>>,
+    /// Effects that wait for the end of a pause.
+    pub(super) interrupted: Vec<EffectOf<N>>,
+}
+
+impl<N: Node> Process<N> {
+    pub(super) fn record(&self, id: RecordId) -> &N::Record {
+        &self.records[(id - self.first_record) as usize]
+    }
+
+    #[inline(always)]
+    pub(super) fn running(&mut self) -> &mut N {
+        self.state.as_mut().expect("only a node that is up handles events")
+    }
+
+    #[inline(never)]
+    pub(super) fn start(&mut self, config: &N::Config, disk: &Recovered<RecordId>, ctx: &mut Ctx<'_, N>) {
+        let read = |stored: &Stored<RecordId>| match *stored {
+            Stored::Intact(id) => Stored::Intact(self.record(id).clone()),
+            Stored::Damaged => Stored::Damaged,
+        };
+        let disk = Recovered { first_boot: disk.first_boot, records: disk.records.iter().map(read).collect() };
+        self.state = Some(Box::new(N::boot(config, disk, ctx)));
+    }
+}
