@@ -22,7 +22,7 @@ def document(workspace: Path, flags: list[str]) -> Api:
     metadata = json.loads(
         subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=workspace)
     )
-    internal = ("shaketable-containers", "shaketable-guest", "shaketable-histories", "shaketable-verdicts")
+    internal = tuple(f"shaketable-{name}" for name in ("containers", "entropy", "guest", "histories", "verdicts"))
     packages = [package for package in metadata["packages"] if package["name"] not in internal]
     crates = [target["name"] for package in packages for target in package["targets"] if "lib" in target["kind"]]
     # JSON output is unstable. Enabling it for rustdoc alone lets Cargo reuse the dependencies it has checked.

@@ -88,6 +88,7 @@ mod testing;
 
 pub use program::Program;
 pub use registry::{Duty, FaultModel, Protocol, ProtocolType, Runner, Service, Setting};
+pub use shaketable_entropy::seed_entropy;
 #[cfg(feature = "protocols")]
 pub use shipped::shipped;
 

@@ -108,6 +108,8 @@ pub enum RemarkClass {
     Gap,
     /// A weakness that is not a violation.
     Advice,
+    /// An observation that is a violation under an assumption which the scenario does not state.
+    Review,
 }
 
 impl RemarkClass {
@@ -118,6 +120,7 @@ impl RemarkClass {
             Self::Checked => "checked",
             Self::Gap => "not tested",
             Self::Advice => "advice",
+            Self::Review => "to review",
         }
     }
 }

@@ -27,5 +27,6 @@ protocol! {
         guarantee_if(Guarantee::StableLeader, hunt::STABLE_LEADER, hunt::stable_leader),
         extra_faults(&[ExtraFault::LostDisks, ExtraFault::IgnoredSyncs]),
         modes(hunt::MODES),
+        consensus_checks(shaketable_sim::protocol::internal::ConsensusChecks::REJOIN),
     ],
 }

@@ -16,6 +16,7 @@
 use std::hash::Hash;
 
 use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
+use shaketable_sim::check::leaders::Leaders;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
@@ -101,7 +102,7 @@ pub struct RaftInvariants {
     /// By index, from 1: the entry that was committed there first.
     committed: Vec<Committed>,
     /// By term: the first server that was elected in it, and when.
-    leaders: Map<Term, NodeEvent>,
+    leaders: Leaders,
     /// By the last entry that they replace: the hashes of snapshots, and the first server that had
     /// each.
     snapshots: Map<LogIndex, (u64, NodeEvent)>,
@@ -184,7 +185,7 @@ impl<S: Spec> Invariants<Raft<S>> for RaftInvariants {
             servers: vec![Seen::default(); nodes],
             entries: Vec::new(),
             committed: Vec::new(),
-            leaders: Map::new(),
+            leaders: Leaders::default(),
             snapshots: Map::new(),
             votes: Votes::new(nodes),
             copies: vec![Copies::default(); nodes],
@@ -290,8 +291,7 @@ impl RaftInvariants {
             let story = format!("{id}, leader of term {}, deleted entries from its own log", view.term);
             let violation = InvariantViolation::new(LEADER_APPEND_ONLY, story)
                 .subject(Subject::Index(view.log.truncations().1.get() + 1));
-            self.selection
-                .report(violation.against_any(self.leaders.get(&view.term).copied(), "was elected leader"))?;
+            self.selection.report(violation.against_any(self.leaders.of(view.term.get()), "was elected leader"))?;
         }
         self.log_matching(id, view, before)?;
         let seen = &mut self.servers[id.index()];
@@ -308,19 +308,9 @@ impl RaftInvariants {
 
     #[inline(never)]
     fn election_safety(&mut self, id: NodeId, term: Term) -> Result<(), Box<InvariantViolation>> {
-        let now = self.seen(id);
-        let first = *self.leaders.get_or_insert_with(term, || now);
-        if first.node == id {
-            return Ok(());
-        }
-        self.explain_by_loss(id, None, Some(first.node));
-        let story =
-            format!("two leaders: {id} is leader of term {term}, but {} was already elected in that term", first.node);
-        self.report(
-            InvariantViolation::new(ELECTION_SAFETY, story)
-                .subject(Subject::Votes(term.get()))
-                .against(first, "was elected leader"),
-        )
+        let Err(violation) = self.leaders.elect(self.seen(id), term.get(), "term") else { return Ok(()) };
+        self.explain_by_loss(id, None, self.leaders.of(term.get()).map(|first| first.node));
+        self.report(violation)
     }
 
     /// Reports a violation that may have an excuse. If its property is disabled, the excuse is

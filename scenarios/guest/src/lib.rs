@@ -47,7 +47,7 @@ pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 pub use waits::{BlockedCall, TcpConnection, TcpState, WaitingProcess, Waits};
 
 /// The version of the execution model. It increases whenever a change alters the runs of programs.
-pub const EXECUTION_MODEL: u64 = 6;
+pub const EXECUTION_MODEL: u64 = 7;
 
 /// The directory that survives a reboot.
 pub const DATA: &str = "/data";

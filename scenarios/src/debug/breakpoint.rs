@@ -6,7 +6,7 @@ use crate::output::terminal::tell;
 
 thread_local! {
     /// The event to stop at, until it is reached.
-    static EVENT: Cell<Option<u64>> = const { Cell::new(None) };
+    pub(super) static EVENT: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
 /// Calls `run`, and stops its traced run before `event`. Also returns whether it got that far.

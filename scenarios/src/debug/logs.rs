@@ -15,7 +15,7 @@ use super::subscriber;
 
 thread_local! {
     /// Whether collection starts with the next traced event. Untraced runs may precede it.
-    static WANTED: Cell<bool> = const { Cell::new(false) };
+    pub(super) static WANTED: Cell<bool> = const { Cell::new(false) };
     static SUBSCRIBED: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
 }
 
@@ -30,18 +30,23 @@ pub(crate) fn with_logs<T>(run: impl FnOnce() -> T) -> T {
     struct Stop;
     impl Drop for Stop {
         fn drop(&mut self) {
-            WANTED.set(false);
-            if COLLECTING.replace(false) {
-                SUBSCRIBED.take();
-                records::take();
-                count_thread(-1);
-            }
+            take_request();
         }
     }
     super::install_probe();
     WANTED.set(true);
     let _stop = Stop;
     run()
+}
+
+/// Ends this thread's collection. Returns whether one was requested, and has not started.
+pub(super) fn take_request() -> bool {
+    if COLLECTING.replace(false) {
+        SUBSCRIBED.take();
+        records::take();
+        count_thread(-1);
+    }
+    WANTED.replace(false)
 }
 
 pub(super) fn before_event() {

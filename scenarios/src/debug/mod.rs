@@ -6,8 +6,10 @@ mod filter;
 pub(crate) mod logs;
 pub(crate) mod panics;
 mod records;
+mod seeded_thread;
 mod subscriber;
 
+use shaketable_sim::world::isolation;
 use shaketable_sim::world::probe::Probe;
 
 /// Connects the simulator's runs to the aids that their threads have asked for.
@@ -17,4 +19,7 @@ fn install_probe() {
         breakpoint::before_event(event)
     };
     Probe { before_event, take_logs: records::take, describe_panic: panics::describe }.install();
+    if shaketable_entropy::is_interposed() {
+        isolation::install(seeded_thread::isolate);
+    }
 }

@@ -32,6 +32,18 @@ thread_local! {
     static BACKTRACE: RefCell<Option<Option<Backtrace>>> = const { RefCell::new(None) };
 }
 
+/// How a thread handles panics, and the last one that it has caught.
+pub(super) struct State(Option<Option<Panic>>, Option<Option<Backtrace>>);
+
+pub(super) fn take_state() -> State {
+    State(CAUGHT.take(), BACKTRACE.take())
+}
+
+pub(super) fn set_state(State(caught, backtrace): State) {
+    CAUGHT.set(caught);
+    BACKTRACE.set(backtrace);
+}
+
 /// Calls `body`, and returns the backtrace of the last panic that was caught within it.
 pub(crate) fn backtrace_of(body: impl FnOnce()) -> Option<Backtrace> {
     BACKTRACE.set(Some(None));

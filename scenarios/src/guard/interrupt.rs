@@ -43,6 +43,11 @@ pub(crate) fn handle() -> &'static AtomicBool {
     handle_with_message("stopping after the current runs; interrupt again to stop immediately")
 }
 
+/// Returns the flag of [`handle`], without starting to handle interrupts.
+pub(crate) fn flag() -> &'static AtomicBool {
+    &STOP
+}
+
 /// Like [`handle`], for a command that cancels its runs in progress.
 pub(crate) fn handle_by_cancelling() -> &'static AtomicBool {
     handle_with_message("stopping; interrupt again to stop without a summary")

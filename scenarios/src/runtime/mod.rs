@@ -188,6 +188,16 @@ pub(crate) trait Runtime: Any + Sync {
         None
     }
 
+    /// Returns whether generated runs end at their first wrong response.
+    fn ends_at_wrong_response(&self) -> bool {
+        false
+    }
+
+    /// Returns the size up to which generated runs may pad the values that clients write.
+    fn largest_value(&self, _: &Setting<'_>) -> Option<u64> {
+        None
+    }
+
     /// Returns the nodes that other services are known to depend on, in a cluster of this size.
     fn dependencies(&self, _nodes: usize) -> Vec<NodeId> {
         Vec::new()

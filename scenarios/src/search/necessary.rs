@@ -6,10 +6,10 @@
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use shaketable_reports::{FaultComparison, NeededFaults};
-use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::faults::target::Target;
+use shaketable_sim::faults::{InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::run::Run;
+use shaketable_sim::run::{Run, Verdict};
 use shaketable_verdicts::necessity::{Batch, Conclusion, Experiment, Fault, Necessity, Reproduced, Rigor, Timing};
 
 use super::shrink::{Failing, aims, retry_seed};
@@ -33,10 +33,15 @@ pub(crate) struct Reduced {
     pub(crate) is_cut_short: bool,
 }
 
+/// Returns the effective faults of a run, except those after its violation.
+pub(crate) fn suspects(run: &Run<AnyService>) -> impl Iterator<Item = &InjectedFault> {
+    let end = if let Verdict::Violation(violation) = &run.verdict { violation.at } else { run.end };
+    run.applied.iter().filter(move |fault| fault.acted > 0 && fault.at <= end)
+}
+
 /// Describes the faults of a run, none of which has been removed.
 pub(crate) fn untested(scenario: &Scenario, run: &Run<AnyService>) -> NeededFaults {
-    let effective = run.applied.iter().filter(|fault| fault.acted > 0);
-    let remaining = effective.map(|fault| scenario.protocol.node_names.apply(&told_briefly(fault))).collect();
+    let remaining = suspects(run).map(|fault| scenario.protocol.node_names.apply(&told_briefly(fault))).collect();
     NeededFaults { remaining, removed: 0, is_minimal: run.applied.is_empty(), comparison: None }
 }
 

@@ -27,10 +27,13 @@ use crate::execution::repetition::{Attempt, is_repeated};
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Runner, unlimited};
+use crate::guard::interrupt;
 use crate::guard::journal;
 use crate::input::selection::Selection;
 use crate::output::progress::Done;
 use crate::registry::{AnyService, Outcome};
+use crate::runtime::Cancelled;
+use crate::runtime::executions::Purpose;
 use crate::scenario::{Expected, Scenario, Strategy};
 use case_store::Cases;
 use counts::Part;
@@ -139,7 +142,9 @@ impl<'a> Task<'a> {
 
     /// Runs the seed at this index. If the scenario expects a violation and has a planted bug, the
     /// correct protocol runs too: it must survive the same seeds. `runner` searches a saved case.
-    fn trial(&self, place: u64, runner: Runner<'_>) -> Trial {
+    ///
+    /// An interrupt cancels the first execution of programs, which may be waiting for a recovery.
+    fn trial(&self, place: u64, runner: Runner<'_>) -> Result<Trial, Cancelled> {
         let (seed, repeat) = (Seed(self.seeds.start + place), self.scenario.twice || is_repeated(self.scenario, place));
         let subject = |side| Subject { scenario: self.scenario, side };
         let compares =
@@ -155,19 +160,20 @@ impl<'a> Task<'a> {
             let (own, case) = replay(self.scenario, runner);
             (measure(&own.run, own.waits.as_ref()), own, Some(case))
         } else {
-            let outcome = subject(Side::Own).execute(seed);
+            let until_interrupt = Runner::new(Budget { stop: interrupt::flag(), ..Budget::UNLIMITED });
+            let outcome = until_interrupt.outcome(subject(Side::Own), seed, Purpose::Run)?;
             let measured = measure(&outcome.run, outcome.diagnosis.waits.as_ref());
             let own = confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat);
             (measured, unlimited(own), None)
         };
-        Trial {
+        Ok(Trial {
             outage,
             service,
             statistics,
             own,
             case,
             right: compares.then(|| unlimited(Runner::UNLIMITED.attempt(subject(Side::Reference), seed, repeat))),
-        }
+        })
     }
 }
 
@@ -304,7 +310,7 @@ fn count_once(
     let work = |WorkItem { lane, place }| {
         let is_wanted = place < ran_away[lane].load(Ordering::Relaxed);
         let trial = is_wanted.then(|| tasks[lane].trial(tasks[lane].share.start + recalled[lane] + place, runner))?;
-        if trial.own.deterministic && trial.own.is_runaway() {
+        if trial.as_ref().is_ok_and(|trial| trial.own.deterministic && trial.own.is_runaway()) {
             ran_away[lane].fetch_min(place, Ordering::Relaxed);
         }
         Some(trial)
@@ -314,6 +320,8 @@ fn count_once(
     let joined = Vec::from_iter((1..tasks.len()).filter(|&lane| tasks[lane].is_compared_with(&tasks[lane - 1])));
     let mut last_seed = u64::MAX;
     run_in_rounds(&lengths, &joined, threads, stop, work, |WorkItem { lane, place }, trial| {
+        // A cancelled seed and the later ones of its lane remain to be run.
+        let Ok(trial) = trial.transpose() else { return ControlFlow::Break(()) };
         let was_failing = tallies[lane].is_failing();
         let seed = recalled[lane] + place;
         let flow =

@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
+mod after_clients;
 mod application_faults;
 mod applications;
 mod assertions;
@@ -15,6 +16,7 @@ pub(crate) mod compiler;
 mod compose;
 mod compose_files;
 mod compose_options;
+mod consensus;
 mod containers;
 mod crash_sites;
 mod diagnosis;
@@ -36,6 +38,7 @@ mod idle_time;
 mod images;
 mod interrupts;
 mod life_cycle;
+mod membership;
 mod necessary_faults;
 mod networks;
 mod obligations;

@@ -67,6 +67,8 @@ pub mod consistency;
 #[doc(hidden)]
 pub mod intern;
 pub mod invariant;
+#[doc(hidden)]
+pub mod leaders;
 pub mod linearizable;
 #[doc(hidden)]
 pub mod ordered;

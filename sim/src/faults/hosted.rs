@@ -8,7 +8,7 @@ use self::applications::ApplicationFault;
 use super::settle::{MAX_DOWN, nodes, settle_node, settle_within_budget, whom};
 use super::target::ClusterView;
 use super::{Action, FaultType, Impact};
-use crate::id::ClientId;
+use crate::id::{ClientId, NodeId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 use crate::rng::{Delay, Stream};
 use crate::time::Ppm;
@@ -137,6 +137,12 @@ pub enum Control {
     Expire(ClientId),
     /// All test commands have ended.
     FinishTests,
+    /// Run the command that adds this node to the cluster.
+    AddMember(NodeId),
+    /// Run the command that removes this node from the cluster.
+    RemoveMember(NodeId),
+    /// Run the command `after` of a scenario with clients.
+    RunAfter,
 }
 
 impl Impact {

@@ -19,13 +19,12 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use serde::Serialize;
-
 use crate::id::{NodeId, RequestId};
 use crate::spec::{Data, Spec};
 use crate::time::{Instant, Ppm, Span};
 use crate::view::View;
 
+mod command;
 mod ctx;
 mod disk;
 mod encoded;
@@ -34,6 +33,8 @@ mod members;
 mod message;
 mod observation;
 
+pub use command::Command;
+pub(crate) use command::{ABORTED_CHANGE, CHANGED_MEMBERS, IGNORED_COMMAND};
 pub use ctx::{Ctx, Effect, EffectOf};
 pub use disk::{DiskError, Recovered, Stored};
 pub use encoded::Encoded;
@@ -124,6 +125,21 @@ pub trait Node: Sized + Clone + 'static {
 
     /// The protocol's word for an [epoch](Observation::epoch) in reports, such as `term`.
     const EPOCH_NAME: &'static str = "epoch";
+
+    /// The checks of a consensus group that this type has without asking for them.
+    #[doc(hidden)]
+    const CONSENSUS_CHECKS: crate::protocol::internal::ConsensusChecks =
+        crate::protocol::internal::ConsensusChecks::NONE;
+
+    /// The operator commands of the consensus crate that this type hosts, if it hosts one.
+    #[doc(hidden)]
+    const ADAPTER_COMMANDS: Option<&'static [&'static str]> = None;
+
+    /// Returns the highest term in the log of a hosted consensus crate.
+    #[doc(hidden)]
+    fn highest_log_term(&self) -> u64 {
+        0
+    }
 
     /// Starts a node: for the first time, or after a crash, with what its disk has kept.
     fn boot(config: &Self::Config, disk: Recovered<Self::Record>, ctx: &mut Ctx<'_, Self>) -> Self;
@@ -405,25 +421,6 @@ pub struct LeaseReads {
     pub length: Span,
 }
 
-/// A command of an operator. A scenario plans commands as it plans faults, so that the two can
-/// coincide.
-#[derive(Clone, PartialEq, Eq, Debug, Hash, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Command {
-    /// Stand for election now, as if there had been no leader for long.
-    Campaign,
-    /// Hand leadership over to this node.
-    Transfer(NodeId),
-    /// Make these the members, in order, from now on.
-    Reconfigure(Vec<NodeId>),
-}
-
 #[doc(hidden)]
 #[deprecated(note = "renamed to `VoterSet`")]
 pub type Electorate = VoterSet;
-
-/// The name of the milestone that carries the remedy of [`Ctx::ignore_command`].
-pub(crate) const IGNORED_COMMAND: &str = "ignored command";
-
-/// The name of the milestone that carries the remedy of [`Ctx::abort_reconfiguration`].
-pub(crate) const ABORTED_CHANGE: &str = "the abort of a membership change";

@@ -3,6 +3,7 @@
 
 use std::any::Any;
 
+use super::consensus::ConsensusChecks;
 use super::hosting::Hosting;
 use crate::check::invariant::{Excess, InvariantViolation, Property};
 use crate::id::NodeId;
@@ -32,6 +33,8 @@ pub(crate) struct Hooks {
     pub(crate) syncs_at_boot: bool,
     pub(crate) connected_clients: bool,
     pub(crate) is_built_in: bool,
+    /// Replaces the checks of the node type.
+    pub(crate) consensus: Option<ConsensusChecks>,
     pub(crate) limits_membership_changes: bool,
     pub(super) targets: Vec<(&'static str, Box<TargetFilter>)>,
     pub(super) upgrades: Vec<Box<EditConfig>>,
@@ -50,6 +53,7 @@ impl Hooks {
             syncs_at_boot: false,
             connected_clients: false,
             is_built_in: false,
+            consensus: None,
             limits_membership_changes: false,
             targets: Vec::new(),
             upgrades: Vec::new(),

@@ -36,8 +36,23 @@ pub struct Hosting {
     pub verifies_recovery: bool,
     /// Whether clients pause for longer during a long outage.
     pub backs_off: bool,
+    /// Whether every wait after the heal makes all clients pause for longer, from its start.
+    pub backs_off_for_all: bool,
+    /// `None` unless the scenario states how members are added and removed.
+    pub membership: Option<Membership>,
+    /// The time limit of the command `after`, if it follows the clients.
+    pub after_within: Option<Span>,
     /// Whether a clock fault outside the fault model excuses a violation.
     pub relies_on_clock: bool,
+}
+
+/// How a node returns to a cluster of programs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Membership {
+    /// It starts with its old data, and is then added.
+    Restart,
+    /// It is added, and then starts on an empty disk.
+    Join,
 }
 
 /// A milestone that every run must reach. If one does not, the scenario is wrong.

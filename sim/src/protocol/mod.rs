@@ -28,6 +28,7 @@ use runner::AnyRunner;
 mod builder;
 #[allow(missing_docs)] // The undocumented items are exported only through `internal`.
 mod conditions;
+pub(crate) mod consensus;
 pub(crate) mod crash_site;
 mod divergence;
 #[doc(hidden)]

@@ -22,6 +22,12 @@ pub enum ProgramEvent {
     Site(CrashSite),
     /// A program has entered the function with this digest for the first time.
     Entered(u64),
+    /// A program has logged that this node leads this epoch.
+    Elected(NodeId, u64),
+    /// The command that adds or removes a member has ended. A failure comes with its description.
+    MemberCommandEnded(Option<String>),
+    /// The command `after` of a scenario with clients has ended.
+    AfterEnded,
     /// A decoded request for which a trigger may wait has been sent or delivered.
     Request {
         /// The kind of message that triggers know it by.
@@ -31,6 +37,20 @@ pub enum ProgramEvent {
         /// Its stage.
         phase: Phase,
     },
+}
+
+/// A program's part in its cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Standing {
+    /// A member.
+    #[default]
+    Member,
+    /// Its removal has been requested, and may have taken effect.
+    Leaving,
+    /// It has been removed.
+    Removed,
+    /// It has been added again, and is not ready yet.
+    Joining,
 }
 
 /// The nodes and links that the faults in force affect.

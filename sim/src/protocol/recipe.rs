@@ -4,9 +4,11 @@ use std::any::Any;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use super::consensus::Enforcement;
 use super::hooks::{EditConfig, Hooks};
 use super::kinds::{self, Kind};
 use super::{Protocol, ProtocolType, Runner, Service, Setting, Tolerates};
+use crate::check::leaders::ELECTION_SAFETY;
 use crate::node::Node;
 use crate::outcome::Outcome;
 use crate::param::{Args, Value};
@@ -16,7 +18,7 @@ use crate::run::{Checkpoint, Run};
 use crate::spec::Spec;
 use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
-use crate::world::{Blueprint, Continuation, NodeType, Watch};
+use crate::world::{Blueprint, Continuation, NodeType, Watch, isolation};
 
 pub(super) type Configure = dyn Fn(&Args, &Plan) -> Box<dyn Any> + Send + Sync;
 pub(super) type WrapWorkload<S> = dyn Fn(Box<dyn Workload<S>>, &Setting<'_>) -> Box<dyn Workload<S>> + Send + Sync;
@@ -80,6 +82,18 @@ impl<S: Service> Recipe<S> {
     #[inline(never)]
     pub(super) fn install(self, mut protocol: ProtocolType) -> ProtocolType {
         protocol.properties.extend(self.hooks.properties());
+        if self.hooks.consensus.unwrap_or(self.nodes.consensus).one_leader == Enforcement::Enforced
+            && protocol.properties.iter().all(|own| own.name != ELECTION_SAFETY.name)
+        {
+            protocol.properties.push(ELECTION_SAFETY);
+        }
+        if let Some(commands) = self.nodes.commands.filter(|commands| !commands.is_empty()) {
+            let declared = Arc::clone(&protocol.fault_model);
+            protocol.fault_model = Arc::new(move |args, plan| match declared(args, plan) {
+                model if model.commands.is_empty() => model.commands(commands),
+                model => model,
+            });
+        }
         for kind in &self.kinds {
             protocol.selectors.extend(kinds::SELECTORS.iter().map(|selector| format!("{selector}({})", kind.name)));
         }
@@ -117,10 +131,14 @@ impl<S: Service> Recipe<S> {
 
     fn with_blueprint<R>(&self, inputs: &Inputs<'_, S>, run: impl FnOnce(Blueprint<'_, S>) -> R) -> R {
         let &Inputs { plan, args, bug, seed, ref workload } = inputs;
-        let mut config = (self.configure)(args, plan);
-        if let Some((_, plant)) = self.bugs.iter().find(|(name, _)| Some(*name) == bug) {
-            plant(&mut *config);
-        }
+        // A configuration may have hash tables too.
+        let config = isolation::isolate(&self.hooks, seed, None, |_| {
+            let mut config = (self.configure)(args, plan);
+            if let Some((_, plant)) = self.bugs.iter().find(|(name, _)| Some(*name) == bug) {
+                plant(&mut *config);
+            }
+            config
+        });
         let kinds = &kinds::assign(&self.kinds, args, plan.nodes);
         let model = self.fault_model.as_ref().map(|model| model(args, plan));
         run(Blueprint {

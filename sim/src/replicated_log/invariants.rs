@@ -3,6 +3,7 @@
 use std::mem;
 use std::ops::RangeInclusive;
 
+use super::members::Quorums;
 use super::progress::{Entry, LogEvent};
 use super::tracked::{TrackedLog, at};
 use super::{Consensus, ReplicatedLog};
@@ -30,6 +31,7 @@ pub struct LogInvariants {
     /// See [`Consensus::LOG_MATCHING`].
     log_matching: bool,
     nodes: Vec<Seen>,
+    quorums: Quorums,
     /// By index, from 1: the entries that a node has applied or reported as committed.
     decided: Vec<Option<Decided>>,
     /// Reported commit indexes are checked up to here.
@@ -73,6 +75,7 @@ impl LogInvariants {
         LogInvariants {
             log_matching,
             nodes: vec![Seen::default(); nodes],
+            quorums: Quorums::new(nodes),
             decided: Vec::new(),
             commit: 0,
             lost: Vec::new(),
@@ -111,6 +114,7 @@ impl LogInvariants {
             LogEvent::Written(index, new) => {
                 let equal = |old: Entry| old.command == new.command && (old.term == new.term || !self.log_matching);
                 seen.log.write(index, new, position, equal);
+                self.quorums.note_write(index);
             }
             LogEvent::Synced(events) => seen.log.sync(seen.earlier + events),
             LogEvent::Removed(from) => {
@@ -157,16 +161,18 @@ impl LogInvariants {
         if self.log_matching { one.term == other.term } else { one.command == other.command }
     }
 
-    /// Returns the nodes that have an entry on their disks, in a log or a snapshot.
+    /// Returns whether a node has an entry on its disk, in a log or a snapshot.
+    fn holds(&self, node: NodeId, index: u64, entry: Entry) -> bool {
+        let seen = &self.nodes[node.index()];
+        index <= seen.snapshot || seen.log.durable(index).is_some_and(|own| self.is_same(own, entry))
+    }
+
     fn holders(&self, index: u64, entry: Entry) -> impl Iterator<Item = NodeId> {
-        NodeId::all(self.nodes.len()).filter(move |node| {
-            let seen = &self.nodes[node.index()];
-            index <= seen.snapshot || seen.log.durable(index).is_some_and(|own| self.is_same(own, entry))
-        })
+        NodeId::all(self.nodes.len()).filter(move |&node| self.holds(node, index, entry))
     }
 
     fn has_majority(&self, index: u64, entry: Entry) -> bool {
-        self.holders(index, entry).count() > self.nodes.len() / 2
+        self.quorums.is_quorum(index, &|node| self.holds(node, index, entry))
     }
 
     fn name(&self, index: u64, entry: Entry) -> String {
@@ -205,7 +211,7 @@ impl LogInvariants {
             return Ok(());
         };
         let (left, of) = (self.holders(index, entry).count(), self.nodes.len());
-        if left > of / 2 {
+        if self.has_majority(index, entry) {
             return Ok(());
         }
         let verb = if by_crash { "crashed while rewriting its log and lost" } else { "removes" };
@@ -225,7 +231,8 @@ impl LogInvariants {
             let in_snapshot = self.nodes.iter().any(|seen| index <= seen.snapshot);
             if at(&mut self.decided, index).is_none() && !in_snapshot {
                 let entries = self.nodes.iter().filter_map(|seen| seen.log.durable(index));
-                let best = entries.max_by_key(|&entry| self.holders(index, entry).count());
+                let rank = |&entry: &Entry| (self.has_majority(index, entry), self.holders(index, entry).count());
+                let best = entries.max_by_key(rank);
                 let Some(entry) = best.filter(|&entry| self.has_majority(index, entry)) else {
                     let holders = self.describe_holders(index, best);
                     let story = format!("{id} reports commit index {commit}, but entry {index} is {holders}");
@@ -290,6 +297,15 @@ impl<C: Consensus> Invariants<Tasks<ReplicatedLog<C>>> for LogInvariants {
     fn after_event(&mut self, id: NodeId, node: &Tasks<ReplicatedLog<C>>) -> Checked {
         let progress = node.state();
         let events = &progress.events[self.nodes[id.index()].events..];
+        if let Some(members) = &progress.members {
+            // The former configuration also counts for the entries of this event.
+            for event in events {
+                if let LogEvent::Written(index, _) = event {
+                    self.quorums.note_write(*index);
+                }
+            }
+            self.quorums.update(id, members);
+        }
         if events.is_empty() { Ok(()) } else { self.check_event(id, events) }
     }
 

@@ -10,6 +10,12 @@
 //! | `agreement` | all nodes apply the same commands |
 //! | `quorum` | what a node applies or reports as committed is on the disks of a majority |
 //! | `no-retreat` | indexes only advance; committed entries stay on a majority |
+//! | `election-safety` | no two nodes report that they lead one term |
+//! | `liveness/rejoin` | no member remains a candidate after the heal |
+//!
+//! A ballot of Paxos is unique only with the id of its proposer. Without `LOG_MATCHING`, two
+//! leaders of one epoch are therefore only *to review*, until the protocol calls
+//! [`consensus`](crate::protocol::Protocol::consensus).
 //!
 //! A log is checked after each event and at a restart, so a node may truncate and rewrite it,
 //! unless a crash interrupts that. Without a commit index in `Replica::observe`, only applied
@@ -22,8 +28,8 @@
 //!
 //! # Assumptions
 //!
-//! - Every quorum is a majority of all nodes, and the membership is fixed. Otherwise, set
-//!   `[check] invariants = ["agreement"]`.
+//! - Every quorum is a majority of the [members](Replica::set_members), by default of all nodes.
+//!   Otherwise, set `[check] invariants = ["agreement"]`.
 //! - An entry is durable on a majority before it is committed. A crate that recovers its log from
 //!   peers need not call `append`, and sets `[check] invariants = ["agreement", "no-retreat"]`.
 //! - The log starts at index 1 and has no gaps, and `append` replaces all later entries. Store a
@@ -32,9 +38,10 @@
 //!   `AsyncNode`.
 //! - A node has one journal. It does not start again after any damage other than a torn last
 //!   record.
-//! - Operator commands do not reach the crate, and it cannot declare a clock bound for leases.
+//! - The crate cannot declare a clock bound for leases.
 
 mod invariants;
+mod members;
 mod messages;
 mod progress;
 mod replica;
@@ -53,7 +60,8 @@ use std::task::Poll;
 use serde::de::DeserializeOwned;
 
 use crate::id::NodeId;
-use crate::node::{Milestone, Observation, Recovered};
+use crate::node::{Cluster, Command, IGNORED_COMMAND, Milestone, Observation, Recovered, VoterSet};
+use crate::protocol::consensus::{ConsensusChecks, Enforcement};
 use crate::spec::Spec;
 use crate::tasks::{AsyncNode, Io, Mailbox, Request};
 use crate::time::Span;
@@ -65,6 +73,7 @@ pub use messages::{Answer, Packet};
 #[doc(hidden)]
 #[allow(deprecated)]
 pub use progress::Change;
+use progress::LogEvent;
 pub use progress::Progress;
 pub use replica::{ReadId, Replica};
 use store::Store;
@@ -95,6 +104,11 @@ pub trait Consensus: Sized + 'static {
 
     /// The milestones that the adapter [reaches](Io::reached).
     const MILESTONES: &'static [Milestone] = &[];
+
+    /// The operator commands that the adapter implements: [`campaign`](Consensus::campaign),
+    /// [`transfer`](Consensus::transfer) and [`reconfigure`](Consensus::reconfigure). Hunts
+    /// generate these, unless the fault model lists commands of its own.
+    const COMMANDS: &'static [&'static str] = &[];
 
     /// Starts the crate, for the first time or after a crash, with what the [`Replica`] has stored.
     fn start(config: Self::Config, replica: Replica<Self>) -> impl Future<Output = Self> + 'static;
@@ -128,6 +142,24 @@ pub trait Consensus: Sized + 'static {
         self.propose(read.command())
     }
 
+    /// Starts an election. Returns whether the crate has accepted the command.
+    fn campaign(&mut self) -> bool {
+        false
+    }
+
+    /// Hands the leadership to another node. Returns whether the crate has accepted the command.
+    fn transfer(&mut self, to: NodeId) -> bool {
+        let _ = to;
+        false
+    }
+
+    /// Proposes these nodes as the voters. Returns whether the crate has accepted the command.
+    /// Every node must report the result with [`Replica::set_members`].
+    fn reconfigure(&mut self, members: &[NodeId]) -> bool {
+        let _ = members;
+        false
+    }
+
     /// Handles a tick.
     fn tick(&mut self) {}
 
@@ -152,11 +184,18 @@ pub trait Consensus: Sized + 'static {
 /// A node that hosts a consensus crate: register `Tasks<ReplicatedLog<C>>`.
 pub struct ReplicatedLog<C>(PhantomData<C>);
 
+const UNIQUE_EPOCHS: &str = "if each epoch has only one leader, call `consensus` on the `Protocol`";
+
+/// The signal for a command that the crate has refused.
+const REFUSED: Milestone =
+    Milestone { name: IGNORED_COMMAND, doc: "set `node` to a node whose role lets it accept the command" };
+
 /// What the main task waits for.
 enum Event<C: Consensus> {
     Message(NodeId, Packet),
     Connection(NodeId, bool),
     Request(Request<ReplicatedLog<C>>),
+    Command(Command),
     Tick,
 }
 
@@ -192,6 +231,11 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
     const CONNECTED: bool = C::CONNECTED;
     const EPOCH_NAME: &'static str = if C::LOG_MATCHING { "term" } else { "epoch" };
     const MILESTONES: &'static [Milestone] = C::MILESTONES;
+    const ADAPTER_COMMANDS: Option<&'static [&'static str]> = Some(C::COMMANDS);
+    const CONSENSUS_CHECKS: ConsensusChecks = ConsensusChecks {
+        one_leader: if C::LOG_MATCHING { Enforcement::Enforced } else { Enforcement::Reviewed(UNIQUE_EPOCHS) },
+        rejoin: Enforcement::Enforced,
+    };
 
     async fn run(config: C::Config, disk: Recovered<Record>, io: Io<Self>) {
         let store = match Store::read(disk) {
@@ -217,13 +261,18 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
                     let (from, packet) = io.receive().await;
                     Event::Message(from, packet)
                 });
-                let mut request = pin!(io.request());
+                let (mut request, mut command) = (pin!(io.request()), pin!(io.command()));
                 future::poll_fn(|cx| {
                     if let Poll::Ready(event) = network.as_mut().poll(cx) {
                         return Poll::Ready(event);
                     }
                     if tick.as_mut().is_some_and(|tick| Pin::new(tick).poll(cx).is_ready()) {
                         return Poll::Ready(Event::Tick);
+                    }
+                    if !C::COMMANDS.is_empty()
+                        && let Poll::Ready(command) = command.as_mut().poll(cx)
+                    {
+                        return Poll::Ready(Event::Command(command));
                     }
                     request.as_mut().poll(cx).map(Event::<C>::Request)
                 })
@@ -233,6 +282,16 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
                 Event::Message(from, packet) => replica.hear(&mut node, from, packet),
                 Event::Connection(peer, up) => node.connection(peer, up),
                 Event::Request(request) => replica.serve(&mut node, request),
+                Event::Command(command) => {
+                    let is_accepted = match command {
+                        Command::Campaign => node.campaign(),
+                        Command::Transfer(to) => node.transfer(to),
+                        Command::Reconfigure(members) => node.reconfigure(&members),
+                    };
+                    if !is_accepted {
+                        io.reached(REFUSED);
+                    }
+                }
                 Event::Tick => {
                     tick = C::TICK.map(|span| io.tick(span));
                     node.tick();
@@ -243,6 +302,20 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
 
     fn observe(progress: &Progress) -> Observation {
         progress.observation
+    }
+
+    fn voter_sets(progress: &Progress, cluster: Cluster) -> Vec<VoterSet> {
+        match &progress.members {
+            None => vec![VoterSet::majority(NodeId::all(cluster.nodes).collect())],
+            // A crate may switch to new members only when it applies their entry.
+            Some(_) if progress.observation.applied < cluster.decided => Vec::new(),
+            Some(sets) => sets.iter().cloned().map(VoterSet::majority).collect(),
+        }
+    }
+
+    fn highest_log_term(progress: &Progress) -> u64 {
+        let term = |event: &LogEvent| if let LogEvent::Written(_, entry) = event { Some(entry.term) } else { None };
+        progress.events.iter().rev().find_map(term).filter(|_| C::LOG_MATCHING).unwrap_or(0)
     }
 
     fn show(progress: &Progress, view: &mut View<'_>) {

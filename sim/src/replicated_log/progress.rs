@@ -1,5 +1,6 @@
 //! What a node reports to the invariants.
 
+use super::members::Configuration;
 use crate::node::Observation;
 use crate::view::{Cell, View};
 
@@ -12,6 +13,8 @@ pub struct Progress {
     pub(super) observation: Observation,
     pub(super) commit: Option<u64>,
     pub(super) events: Vec<LogEvent>,
+    /// `None` until the adapter reports any.
+    pub(super) members: Option<Configuration>,
 }
 
 impl Progress {

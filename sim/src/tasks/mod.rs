@@ -66,6 +66,7 @@ use crate::id::{NodeId, RequestId};
 use crate::node::{
     Cluster, Command, Ctx, DiskError, LeaseReads, Message, Milestone, Node, Observation, Op, Recovered, VoterSet,
 };
+use crate::protocol::consensus::ConsensusChecks;
 use crate::spec::{Data, Spec};
 use crate::time::{Instant, Ppm, Span};
 use crate::view::View;
@@ -107,6 +108,20 @@ pub trait AsyncNode: Sized + 'static {
     /// A [sync](Io::sync) that fails never returns, so wait for both. A write to a full disk drops
     /// the writes, syncs, messages and responses that follow it in the same event.
     const HANDLES_DISK_ERRORS: bool = false;
+
+    /// See [`Node::CONSENSUS_CHECKS`].
+    #[doc(hidden)]
+    const CONSENSUS_CHECKS: ConsensusChecks = ConsensusChecks::NONE;
+
+    /// See [`Node::ADAPTER_COMMANDS`].
+    #[doc(hidden)]
+    const ADAPTER_COMMANDS: Option<&'static [&'static str]> = None;
+
+    /// See [`Node::highest_log_term`].
+    #[doc(hidden)]
+    fn highest_log_term(_: &Self::State) -> u64 {
+        0
+    }
 
     /// The main task: starts when the node boots, for the first time or after a crash, with what
     /// its disk has kept. If it ends, the process does, and is started again after a while.
@@ -253,6 +268,12 @@ impl<A: AsyncNode> Node for Tasks<A> {
     const CONNECTED: bool = A::CONNECTED;
     const EPOCH_NAME: &'static str = A::EPOCH_NAME;
     const MILESTONES: &'static [Milestone] = A::MILESTONES;
+    const CONSENSUS_CHECKS: ConsensusChecks = A::CONSENSUS_CHECKS;
+    const ADAPTER_COMMANDS: Option<&'static [&'static str]> = A::ADAPTER_COMMANDS;
+
+    fn highest_log_term(&self) -> u64 {
+        A::highest_log_term(&self.state())
+    }
 
     fn boot(config: &A::Config, disk: Recovered<A::Record>, ctx: &mut Ctx<'_, Self>) -> Self {
         let shared = Shared::new(ctx);
@@ -283,7 +304,10 @@ impl<A: AsyncNode> Node for Tasks<A> {
     }
 
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {
-        if !self.shared.commands.has_reader.get() {
+        if A::ADAPTER_COMMANDS.is_some_and(|known| !known.contains(&command.fault())) {
+            return ctx.ignore_command("implement its method of `Consensus`, and list it in `Consensus::COMMANDS`");
+        }
+        if A::ADAPTER_COMMANDS.is_none() && !self.shared.commands.has_reader.get() {
             ctx.ignore_command("remove the fault, because no task of the node waits for operator commands");
         }
         self.shared.commands.push(command.clone());

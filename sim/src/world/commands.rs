@@ -5,7 +5,7 @@ use super::nodes::Input;
 use super::{Core, Event};
 use crate::evidence::{Remark, RemarkClass};
 use crate::id::NodeId;
-use crate::node::{Cluster, Command, Role};
+use crate::node::{ABORTED_CHANGE, CHANGED_MEMBERS, Cluster, Command, IGNORED_COMMAND, Milestone, Role};
 use crate::outcome::DroppedCommand;
 use crate::run::{NeverStruck, Obstacle};
 use crate::sort::CompactSort;
@@ -70,7 +70,9 @@ impl Core<'_> {
     pub(super) fn on_command(&mut self, node: NodeId, index: usize) {
         let command = self.commands[index].command.clone();
         self.mark_with(13, node.index(), 0, &command);
-        match self.availability(node, None) {
+        // The operator of programs asks another node if this one does not respond.
+        let availability = if self.hosted.is_some() { Availability::Now } else { self.availability(node, None) };
+        match availability {
             Availability::Now => {
                 self.commands[index].waiting -= 1;
                 self.coverage.commands += 1;
@@ -78,6 +80,10 @@ impl Core<'_> {
                     self.note_membership_request(node, index, wanted);
                 }
                 self.record("command", |line| line.text("node", node).debug("command", &command));
+                if let (Some(_), Command::Reconfigure(wanted)) = (&self.hosted, &command) {
+                    return self.request_members(index, node, wanted);
+                }
+                self.machines[node.index()].last_command = Some(index);
                 self.handle(node, |nodes, core| nodes.on_input(core, node, Input::Command(index, &command)));
             }
             Availability::Never => {
@@ -96,9 +102,29 @@ impl Core<'_> {
         self.note_dropped_command(index, node, false, remedy);
     }
 
-    /// Marks the latest membership change as aborted, with the requests that it has repeated.
+    /// Handles a milestone that reports the fate of a command, after its handler has returned.
     #[cold]
-    pub(super) fn abort_reconfiguration(&mut self, node: NodeId, remedy: &'static str) {
+    pub(super) fn on_command_signal(&mut self, node: NodeId, Milestone { name, doc: remedy }: Milestone) {
+        match name {
+            ABORTED_CHANGE => self.abort_reconfiguration(node, remedy),
+            CHANGED_MEMBERS => self.count_reconfiguration(),
+            IGNORED_COMMAND => {
+                if let Some(index) = self.machines[node.index()].last_command.take() {
+                    self.ignore_command(index, Some(node), remedy);
+                }
+            }
+            _ => panic!("a node reaches milestones that its protocol declares"),
+        }
+    }
+
+    /// Counts a membership change that no observation shows.
+    pub(super) fn count_reconfiguration(&mut self) {
+        self.coverage.reconfigurations += 1;
+        self.note_reconfiguration();
+    }
+
+    /// Marks the latest membership change as aborted, with the requests that it has repeated.
+    fn abort_reconfiguration(&mut self, node: NodeId, remedy: &'static str) {
         let Some((latest, IssuedCommand { command, .. })) = self.accepted_reconfigurations().next_back() else {
             return;
         };
@@ -191,7 +217,8 @@ impl Core<'_> {
         else {
             return Vec::new();
         };
-        if self.traits.several_logs || (!self.traits.is_built_in && self.coverage.reconfigurations == 0) {
+        let reports_changes = self.traits.is_built_in || self.traits.is_adapter || self.hosted.is_some();
+        if self.traits.several_logs || (!reports_changes && self.coverage.reconfigurations == 0) {
             return Vec::new();
         }
         // Without consensus, a change can reuse the number of one that a power loss has undone.

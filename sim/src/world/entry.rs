@@ -8,6 +8,7 @@ use super::typed::Typed;
 use super::{Core, Watch, operations};
 use crate::node::Node;
 use crate::plan::{Fork, Plan};
+use crate::protocol::consensus::ConsensusChecks;
 use crate::protocol::hooks::{Hooks, NO_HOOKS};
 use crate::protocol::kinds::NodeGroup;
 use crate::rng::Seed;
@@ -69,6 +70,8 @@ type NewNodes = for<'a> fn(&'a Plan, &'a dyn Any, &'a Hooks) -> Box<dyn Nodes + 
 pub(crate) struct NodeType {
     new: NewNodes,
     pub(crate) is_connected: bool,
+    pub(crate) consensus: ConsensusChecks,
+    pub(crate) commands: Option<&'static [&'static str]>,
 }
 
 impl NodeType {
@@ -77,7 +80,7 @@ impl NodeType {
             let config = config.downcast_ref().expect("the configuration belongs to the node type");
             Box::new(Typed::<N>::new(plan, config, hooks))
         };
-        NodeType { new, is_connected: N::CONNECTED }
+        NodeType { new, is_connected: N::CONNECTED, consensus: N::CONSENSUS_CHECKS, commands: N::ADAPTER_COMMANDS }
     }
 
     pub(crate) fn has_leases(self, plan: &Plan, config: &dyn Any, hooks: &Hooks) -> bool {

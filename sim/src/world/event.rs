@@ -42,6 +42,8 @@ pub(super) enum Event {
     Arrival,
     /// The schedule of the test commands takes a step.
     TestTick,
+    /// The operator of programs takes a step of a membership change.
+    OperatorTick,
     /// The planned fault of this index is due.
     FaultDue { planned: usize },
     /// The time of the injected fault of this index is over.

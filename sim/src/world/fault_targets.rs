@@ -120,7 +120,8 @@ impl Core<'_> {
             matches!(role, Role::Outsider | Role::Learner | Role::Faulty)
         };
         let views = std::cell::LazyCell::new(|| self.membership_views());
-        NodeId::all(self.plan.nodes).filter(may_not_vote).any(|node| !views.includes(node))
+        self.has_removed_programs()
+            || NodeId::all(self.plan.nodes).filter(may_not_vote).any(|node| !views.includes(node))
     }
 
     /// Returns whether `targets` may fail now. Each voter set and other kind has its own limit,

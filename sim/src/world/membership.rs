@@ -80,6 +80,12 @@ impl Core<'_> {
 
     /// Asks these nodes for the voter sets that they know.
     pub(super) fn views_of(&self, cluster: Cluster, asked: &dyn Fn(&NodeId) -> bool) -> MembershipViews {
+        let mut others = self.nodes().other_quorums();
+        let required = self.kinds.iter().filter(|kind| kind.duty == Duty::Up);
+        others.extend(required.map(|kind| VoterSet::majority(kind.members.iter().copied().collect())));
+        if let Some(sets) = self.operated_voter_sets() {
+            return MembershipViews { voter_sets: vec![sets], others };
+        }
         let mut asked = Vec::from_iter(NodeId::all(self.plan.nodes).filter(asked));
         // Each node of a large ring would list the same hundreds of sets.
         asked.dedup_by(|one, other| self.nodes().share_voter_sets(*one, *other));
@@ -91,9 +97,6 @@ impl Core<'_> {
             let latest = lost.clone().map(|(decided, _)| *decided).max();
             known = lost.filter(|(decided, _)| Some(*decided) == latest).map(|(_, sets)| sets.clone()).collect();
         }
-        let mut others = self.nodes().other_quorums();
-        let required = self.kinds.iter().filter(|kind| kind.duty == Duty::Up);
-        others.extend(required.map(|kind| VoterSet::majority(kind.members.iter().copied().collect())));
         MembershipViews::of(known, self.replicas(), others, cluster)
     }
 

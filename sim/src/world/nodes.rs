@@ -12,7 +12,7 @@ use crate::faults::hosted::Control;
 use crate::id::{NodeId, RequestId};
 use crate::network::Name;
 use crate::node::{Cluster, Command, DiskError, LeaseReads, Milestone, Recovered, VoterSet};
-use crate::protocol::internal::{Hosting, Storage};
+use crate::protocol::internal::{ConsensusChecks, Hosting, Storage};
 use crate::rng::Seed;
 use crate::slab::Handle;
 use crate::time::{Instant, Ppm, Span};
@@ -59,6 +59,9 @@ pub(super) struct Traits {
     pub(super) connected: bool,
     pub(super) copyable: bool,
     pub(super) is_built_in: bool,
+    /// Whether the nodes host a consensus crate.
+    pub(super) is_adapter: bool,
+    pub(super) consensus: ConsensusChecks,
     pub(super) limits_membership_changes: bool,
     pub(super) several_logs: bool,
     pub(super) converges: bool,
@@ -135,6 +138,7 @@ pub(super) trait Nodes {
 
     // The queries of `Node`.
     fn storage(&self, node: NodeId) -> Option<&dyn Storage>;
+    fn highest_log_term(&self, node: NodeId) -> u64;
     fn has_partial_snapshot(&self, node: NodeId) -> bool;
     fn learners(&self, node: NodeId) -> Vec<NodeId>;
     fn is_aborted(&self, node: NodeId) -> bool;

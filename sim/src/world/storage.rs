@@ -2,12 +2,10 @@
 
 use std::ops::Range;
 
-use erased_serde::Serialize;
-use serde_json::{Value, json};
-
 use super::excuses::LossCause;
 use super::machine::DiskLoss;
 use super::nodes::Stop;
+use super::tracing::LossEffect;
 use super::{Core, Event};
 use crate::disk::{Damage, RecordId, Write};
 use crate::faults::{DiskAfterCrash, DiskTrouble};
@@ -16,6 +14,7 @@ use crate::node::DiskError;
 use crate::rng::Delay;
 use crate::size::json_size;
 use crate::time::{Ppm, Span};
+use erased_serde::Serialize;
 
 impl Core<'_> {
     /// Appends a record to the journal. Returns `false` if the disk is full.
@@ -147,15 +146,17 @@ impl Core<'_> {
                 core.coverage.records_lost += lost.unsynced.len() as u64;
             }
             core.coverage.records_torn += u64::from(lost.torn);
-            let show = |write: &Write| match write {
-                Write::Append(id) => json!(nodes.record(node, *id).1),
-                Write::Replace(ids) => format!("a compaction to {} records", ids.end - ids.start).into(),
-                Write::Hole => "what a sync has failed to write".into(),
+            let show = |write: &Write| -> Box<dyn erased_serde::Serialize> {
+                match write {
+                    Write::Append(id) => Box::new(nodes.record(node, *id).1),
+                    Write::Replace(ids) => Box::new(format!("a compaction to {} records", ids.end - ids.start)),
+                    Write::Hole => Box::new("what a sync has failed to write"),
+                }
             };
             if !lost.unsynced.is_empty() || lost.durable > 0 {
                 core.show_effect(|| {
-                    let unsynced: Vec<Value> = lost.unsynced.iter().map(show).collect();
-                    json!({ "loses": node, "unsynced": unsynced, "durable": lost.durable, "torn": lost.torn })
+                    let unsynced = lost.unsynced.iter().map(show).collect();
+                    LossEffect { loses: node, unsynced, durable: lost.durable, torn: lost.torn }
                 });
             }
             lost.promised > 0 && keep != DiskAfterCrash::Nothing

@@ -3,11 +3,10 @@
 use std::fmt::Debug;
 
 use serde::Serialize;
-use serde_json::Value;
 
 use super::Core;
 use super::nodes::MessageRef;
-use crate::id::NodeId;
+use crate::id::{NodeId, RequestId};
 use crate::node::{Milestone, Node};
 use crate::time::{Instant, Span};
 use crate::trace::{Line, NodeState};
@@ -100,11 +99,11 @@ impl Core<'_> {
     /// Adds an effect of the present event to the trace, if there is one.
     #[inline]
     pub(super) fn note_effect(&mut self, text: impl FnOnce() -> String) {
-        self.show_effect(|| Value::String(text()));
+        self.show_effect(text);
     }
 
     #[inline]
-    pub(super) fn show_effect(&mut self, effect: impl FnOnce() -> Value) {
+    pub(super) fn show_effect<T: Serialize>(&mut self, effect: impl FnOnce() -> T) {
         if self.recorder.is_some() {
             self.write_effect(effect);
         }
@@ -112,9 +111,9 @@ impl Core<'_> {
 
     #[cold]
     #[inline(never)]
-    fn write_effect(&mut self, effect: impl FnOnce() -> Value) {
+    fn write_effect<T: Serialize>(&mut self, effect: impl FnOnce() -> T) {
         if let Some(recorder) = &mut self.recorder {
-            recorder.effect(effect());
+            recorder.effect(&effect());
         }
     }
 
@@ -123,4 +122,21 @@ impl Core<'_> {
             recorder.add(key, text);
         }
     }
+}
+
+/// The effect of a client's request. It is no `serde_json::Value`: see `isolation`.
+#[derive(Serialize)]
+pub(super) struct RequestEffect {
+    pub(super) request: NodeId,
+    pub(super) id: RequestId,
+    pub(super) op: String,
+}
+
+/// The effect of a crash on a disk.
+#[derive(Serialize)]
+pub(super) struct LossEffect<T> {
+    pub(super) loses: NodeId,
+    pub(super) unsynced: Vec<T>,
+    pub(super) durable: usize,
+    pub(super) torn: bool,
 }

@@ -116,6 +116,7 @@ impl Core<'_> {
                 (None, "a client's step", None)
             }
             Event::Wake { .. } | Event::Arrival | Event::TestTick => (None, "a client's step", None),
+            Event::OperatorTick => (None, "a step of a membership change", None),
             Event::FaultDue { .. } => (None, "the injection of a fault", None),
             Event::RollingStep { .. } => (None, "a step of a rolling restart", None),
             Event::FaultOver { .. } => (None, "the end of a fault", None),

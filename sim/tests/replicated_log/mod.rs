@@ -1,6 +1,7 @@
 //! The host of consensus crates: a small crate on it is right, and each of its mistakes breaks what
 //! the host promises.
 
+mod roles;
 mod services;
 mod views;
 mod viewstamped;

@@ -24,6 +24,7 @@ pub fn program() -> Program {
     let usage = move |args: &Args| Usage { snapshots: args.flag("snapshots"), ..right };
     let paxos = Protocol::<Tasks<ReplicatedLog<node::PaxosNode>>>::new("omnipaxos", "omnipaxos 0.2", usage)
         .params(&[SNAPSHOTS])
+        .consensus()
         .bug("no-sync", "sends what it promises before that is durable", "invariant/quorum", |usage| {
             usage.syncs = false
         })

@@ -137,10 +137,12 @@ impl Consensus for PaxosNode {
             self.log.sync().await;
         }
         let (ballot, mut messages) = (self.paxos.get_promise(), Vec::new());
+        // Two nodes may lead ballots with the same number: ballot 3 of node 2 is epoch 3002.
+        let epoch = u64::from(ballot.n) * 1_000 + ballot.pid;
         self.paxos.take_outgoing_messages(&mut messages);
         for message in messages {
             let bytes = serde_json::to_vec(&message).expect("everything can be written");
-            self.log.send(node(message.get_receiver()), kind(&message), ballot.n.into(), bytes);
+            self.log.send(node(message.get_receiver()), kind(&message), epoch, bytes);
         }
         self.apply_decided();
         let decided = self.paxos.get_decided_idx();
@@ -148,7 +150,7 @@ impl Consensus for PaxosNode {
             self.paxos.snapshot(None, true).expect("a decided index");
         }
         let (role, leader) = (self.role(), self.paxos.get_current_leader().map(|(leader, _)| node(leader)));
-        let (epoch, commit) = (ballot.n.into(), decided as u64);
+        let commit = decided as u64;
         self.log.observe(Observation { role, epoch, leader, commit, ..Observation::default() });
     }
 

@@ -65,6 +65,12 @@ fn term(id: &LogId<u64>) -> u64 {
     id.leader_id.term * LEADERS + node
 }
 
+/// Returns the host's term of a vote, of which there is at most one leader.
+fn epoch(vote: &Vote<u64>) -> u64 {
+    let leader = vote.leader_id.voted_for().unwrap_or(0);
+    term(&LogId::new(CommittedLeaderId::new(vote.leader_id.term, leader), 0))
+}
+
 /// The host counts entries from 1, `openraft` from 0.
 fn id(log: &Replica<RaftNode>, index: u64) -> Option<LogId<u64>> {
     let term = log.term(index)?;
@@ -235,12 +241,12 @@ impl RaftNetwork<Types> for Peer {
         rpc: AppendEntriesRequest<Types>,
         option: RPCOption,
     ) -> Called<AppendEntriesResponse<u64>> {
-        let term = rpc.vote.leader_id.term;
+        let term = epoch(&rpc.vote);
         Ok(self.call("AppendEntries", term, &Call::AppendEntries(rpc), &option).await?)
     }
 
     async fn vote(&mut self, rpc: VoteRequest<u64>, option: RPCOption) -> Called<VoteResponse<u64>> {
-        Ok(self.call("Vote", rpc.vote.leader_id.term, &Call::Vote(rpc), &option).await?)
+        Ok(self.call("Vote", epoch(&rpc.vote), &Call::Vote(rpc), &option).await?)
     }
 
     async fn full_snapshot(
@@ -252,7 +258,7 @@ impl RaftNetwork<Types> for Peer {
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
         let state = String::from_utf8(*snapshot.snapshot).expect("the host writes text");
         let call = Call::Snapshot(vote, snapshot.meta, state);
-        Ok(self.call("Snapshot", vote.leader_id.term, &call, &option).await?)
+        Ok(self.call("Snapshot", epoch(&vote), &call, &option).await?)
     }
 }
 
@@ -290,7 +296,7 @@ impl Consensus for RaftNode {
                     ServerState::Candidate => Role::Candidate,
                     _ => Role::Follower,
                 };
-                let (epoch, leader) = (metrics.vote.leader_id.term, metrics.current_leader);
+                let (epoch, leader) = (epoch(&metrics.vote), metrics.current_leader);
                 let leader = leader.map(|leader| NodeId::at(leader as usize));
                 shown.observe(Observation { role, epoch, leader, ..Observation::default() });
             }

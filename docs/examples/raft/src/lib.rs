@@ -6,6 +6,9 @@ use shaketable::{Program, Protocol, Tasks};
 
 mod node;
 
+// `raft` draws its election timeouts from the thread's random generator.
+shaketable::seed_entropy!();
+
 /// How `raft` is used.
 #[derive(Clone, Copy)]
 struct Usage {

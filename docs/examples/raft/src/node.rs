@@ -1,10 +1,12 @@
 //! What `raft` leaves to its users, passed on to the host.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use protobuf::{Message as Encoded, ProtobufEnum};
-use raft::eraftpb::{ConfState, Entry, Message, Snapshot};
+use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, ConfState, Entry, EntryType, Message, Snapshot};
 use raft::{Config, Error, GetEntriesContext, RaftState, RawNode, SnapshotStatus, StateRole, Storage, StorageError};
 use shaketable::NodeId;
-use shaketable::digest::digest_of;
 use shaketable::node::{Observation, Role};
 use shaketable::replicated_log::{Answer, Consensus, ReadId, Replica};
 use shaketable::spec::kv::Kv;
@@ -19,7 +21,6 @@ pub(crate) struct RaftNode {
     raft: RawNode<Log>,
     log: Replica<Self>,
     usage: Usage,
-    luck: u64,
 }
 
 fn bytes(message: &impl Encoded) -> Vec<u8> {
@@ -30,12 +31,22 @@ fn read<M: Encoded>(bytes: &[u8]) -> M {
     M::parse_from_bytes(bytes).expect("what `bytes` has returned")
 }
 
-struct Log(Replica<RaftNode>);
+fn id(node: NodeId) -> u64 {
+    node.index() as u64 + 1
+}
+
+fn node(id: u64) -> NodeId {
+    NodeId::at(id as usize - 1)
+}
+
+/// The members as of the applied index. They are stored with each snapshot.
+type Members = Rc<RefCell<ConfState>>;
+
+struct Log(Replica<RaftNode>, Members);
 
 impl Storage for Log {
     fn initial_state(&self) -> raft::Result<RaftState> {
-        let voters: Vec<u64> = (1..=self.0.io().nodes() as u64).collect();
-        let mut state = RaftState::new(read(&self.0.get("state")), ConfState::from((voters, vec![])));
+        let mut state = RaftState::new(read(&self.0.get("state")), self.1.borrow().clone());
         state.hard_state.commit = state.hard_state.commit.max(self.0.applied());
         Ok(state)
     }
@@ -68,7 +79,7 @@ impl Storage for Log {
         let mut snapshot = Snapshot { data: self.0.snapshot().into(), ..Snapshot::default() };
         let meta = snapshot.mut_metadata();
         (meta.index, meta.term) = (self.0.applied(), self.term(self.0.applied())?);
-        meta.set_conf_state(self.initial_state()?.conf_state);
+        meta.set_conf_state(self.1.borrow().clone());
         Ok(snapshot)
     }
 }
@@ -80,7 +91,7 @@ impl RaftNode {
 
     fn send(&mut self, messages: Vec<Message>) {
         for message in messages {
-            let (to, kind) = (NodeId::at(message.to as usize - 1), message.get_msg_type().descriptor().name());
+            let (to, kind) = (node(message.to), message.get_msg_type().descriptor().name());
             self.log.send(to, kind, message.term, bytes(&message));
             if message.has_snapshot() {
                 self.raft.report_snapshot(message.to, SnapshotStatus::Finish); // If it is lost, the next message finds out.
@@ -88,8 +99,32 @@ impl RaftNode {
         }
     }
 
-    fn apply(&self, entries: &[Entry]) {
-        entries.iter().for_each(|entry| self.log.apply(entry.index, &entry.data));
+    fn set_members(&self, members: ConfState) {
+        let nodes = |ids: &[u64]| Vec::from_iter(ids.iter().copied().map(node));
+        self.log.set_members(&nodes(&members.voters), &nodes(&members.voters_outgoing));
+        self.raft.store().1.replace(members);
+    }
+
+    /// Stores the members together with a snapshot, because a restart applies the log from there.
+    fn store_snapshot(&self, store: impl FnOnce()) {
+        self.log.atomically(|| {
+            self.log.put("members", bytes(&*self.raft.store().1.borrow()));
+            store();
+        });
+    }
+
+    fn apply(&mut self, entries: &[Entry]) {
+        for entry in entries {
+            if entry.get_entry_type() == EntryType::EntryNormal {
+                self.log.apply(entry.index, &entry.data);
+                continue;
+            }
+            // Every node refuses the same invalid change, such as one without any voter.
+            if let Ok(members) = self.raft.apply_conf_change(&read::<ConfChangeV2>(&entry.data)) {
+                self.set_members(members);
+            }
+            self.log.apply(entry.index, &[]);
+        }
     }
 }
 
@@ -98,13 +133,20 @@ impl Consensus for RaftNode {
     type Service = Kv;
 
     const TICK: Option<Span> = Some(Span::millis(10));
+    const COMMANDS: &[&str] = &["campaign", "transfer", "reconfigure"];
 
     async fn start(usage: Usage, log: Replica<Self>) -> Self {
-        let (id, applied) = (log.io().me().index() as u64 + 1, log.applied());
-        let config = Config { id, applied, check_quorum: true, read_only_option: usage.reads, ..Config::default() };
-        let raft = RawNode::new(&config, Log(log.clone()), &slog::Logger::root(slog::Discard, slog::o!()));
-        let luck = log.io().random(|rng| rng.next());
-        RaftNode { raft: raft.expect("a valid configuration"), log, usage, luck }
+        let (me, applied) = (id(log.io().me()), log.applied());
+        let config = Config { id: me, applied, check_quorum: true, read_only_option: usage.reads, ..Config::default() };
+        let members = match log.get("members") {
+            stored if stored.is_empty() => ConfState::from((NodeId::all(log.io().nodes()).map(id), [])),
+            stored => read(&stored),
+        };
+        let store = Log(log.clone(), Rc::new(RefCell::new(members.clone())));
+        let raft = RawNode::new(&config, store, &slog::Logger::root(slog::Discard, slog::o!()));
+        let node = RaftNode { raft: raft.expect("a valid configuration"), log, usage };
+        node.set_members(members);
+        node
     }
 
     fn receive(&mut self, _: NodeId, message: Vec<u8>, _: Option<Answer<Self>>) {
@@ -120,20 +162,39 @@ impl Consensus for RaftNode {
         Ok(())
     }
 
+    fn campaign(&mut self) -> bool {
+        self.raft.raft.promotable() && self.raft.raft.state != StateRole::Leader && self.raft.campaign().is_ok()
+    }
+
+    fn transfer(&mut self, to: NodeId) -> bool {
+        self.raft.transfer_leader(id(to));
+        self.leader().is_some()
+    }
+
+    fn reconfigure(&mut self, members: &[NodeId]) -> bool {
+        let voters = self.raft.store().1.borrow().voters.clone();
+        let differs = |node: &NodeId| members.contains(node) != voters.contains(&id(*node));
+        let changes = NodeId::all(self.log.io().nodes()).filter(differs).map(|node| {
+            let kind = if members.contains(&node) { ConfChangeType::AddNode } else { ConfChangeType::RemoveNode };
+            ConfChangeSingle { change_type: kind, node_id: id(node), ..ConfChangeSingle::default() }
+        });
+        let change = ConfChangeV2 { changes: changes.collect(), ..ConfChangeV2::default() };
+        let may_propose = self.raft.raft.state == StateRole::Leader && !change.changes.is_empty();
+        may_propose && self.raft.propose_conf_change(Vec::new(), change).is_ok()
+    }
+
     fn tick(&mut self) {
         self.raft.tick();
     }
 
     async fn work(&mut self) {
-        // `raft` has drawn its election timeout from a generator that no seed decides.
-        let timeout = 20 + digest_of(&(self.luck, self.raft.raft.term)) % 20;
-        self.raft.raft.set_randomized_election_timeout(timeout as usize);
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();
             self.send(ready.take_messages());
             if !ready.snapshot().is_empty() {
                 let meta = ready.snapshot().get_metadata();
-                self.log.install(meta.index, meta.term, ready.snapshot().get_data());
+                self.set_members(meta.get_conf_state().clone());
+                self.store_snapshot(|| self.log.install(meta.index, meta.term, ready.snapshot().get_data()));
             }
             self.apply(ready.committed_entries());
             ready.entries().iter().for_each(|entry| self.log.append(entry.index, entry.term, bytes(entry)));
@@ -153,7 +214,11 @@ impl Consensus for RaftNode {
         }
         let applied = self.log.applied();
         if applied >= self.log.first_index() + LONG {
-            self.log.discard(applied, self.log.term(applied).expect("an applied entry"));
+            self.store_snapshot(|| self.log.discard(applied, self.log.term(applied).expect("an applied entry")));
+        }
+        // `raft` leaves it to its user to depose a leader that has removed itself.
+        if self.raft.raft.state == StateRole::Leader && !self.raft.raft.promotable() {
+            self.raft.raft.become_follower(self.raft.raft.term, raft::INVALID_ID);
         }
         let role = match self.raft.raft.state {
             StateRole::Leader => Role::Leader,

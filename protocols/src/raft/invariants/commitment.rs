@@ -151,7 +151,8 @@ impl RaftInvariants {
             let server = &self.servers[id.index()];
             server.leads && server.term > self.committed[place].term
         };
-        let elected = |id: NodeId| (self.leaders[&self.servers[id.index()].term], "was elected leader");
+        let election = |id: NodeId| self.leaders.of(self.servers[id.index()].term.get());
+        let elected = |id: NodeId| (election(id).expect("it is a leader"), "was elected leader");
         let check = |id| self.completeness(id, place, elected(id));
         NodeId::all(self.servers.len()).filter(later).try_for_each(check)
     }

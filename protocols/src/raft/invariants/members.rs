@@ -52,7 +52,7 @@ pub(super) fn check<O: Clone>(
              committed",
             view.term
         );
-        let elected = monitor.leaders.get(&view.term).copied().filter(|_| known.term != view.term);
+        let elected = monitor.leaders.of(view.term.get()).filter(|_| known.term != view.term);
         monitor.selection.report(violation(CONFIGURATION_CHANGE, story).against_any(elected, "was elected leader"))?;
     }
     Ok(())

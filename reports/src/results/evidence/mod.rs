@@ -92,7 +92,7 @@ impl Evidence<'_> {
 
     /// Returns the remarks other than gaps. They also apply if no run has passed.
     pub(crate) fn remarks(self) -> impl Iterator<Item = Remark> {
-        let classes = [RemarkClass::Checked, RemarkClass::Advice, RemarkClass::Setup];
+        let classes = [RemarkClass::Checked, RemarkClass::Review, RemarkClass::Advice, RemarkClass::Setup];
         let with_count = move |remark: Remark| match remark.count(self.0) {
             Some(count) => {
                 Remark { reason: format!("{} ({})", remark.reason, crate::counted(count, "time")), ..remark }

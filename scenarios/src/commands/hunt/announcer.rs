@@ -104,7 +104,7 @@ impl<'a> Announcer<'a> {
         let (subject, seed) = (Subject::own(&scenario), Seed(find.kept.seed));
         if find.kept.events > MAX_TRACED_EVENTS {
             let run = subject.run(seed, None);
-            return Synopsis::of_verdict(&run.verdict, run.applied.len());
+            return Synopsis::of_verdict(&run.verdict, crate::search::necessary::suspects(&run).count());
         }
         let traced = record_for_page(Runner::UNLIMITED, subject, seed, tables).ok();
         traced.and_then(|run| Synopsis::of_run(&run.recording, &run.annotations)).unwrap_or_default()

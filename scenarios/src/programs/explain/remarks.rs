@@ -2,15 +2,17 @@
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Enforcement, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 
 use crate::programs::keys::READY_AFTER_HEAL;
+use crate::programs::spec::consensus::APPLIED;
 use crate::programs::spec::program::{Program, READY};
 
 /// Adds the remarks on a passing run.
 pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverage: &mut Coverage) {
     let plan = setting.plan;
+    add_consensus_gaps(program, coverage);
     if !program.tracks_peers() || plan.heal.is_none() || !plan.check.enables(READY_AFTER_HEAL.0) {
         return;
     }
@@ -63,4 +65,23 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
     let jobs = found.setup_jobs.iter().copied().map(name).collect();
     let remedy = "to run them under faults, write `setup-jobs = []` in [program.discovery]";
     list(RemarkClass::Gap, "setup-jobs", "jobs that end before the faults", jobs, remedy);
+}
+
+/// Names the checks of a consensus group that its log patterns do not allow.
+fn add_consensus_gaps(program: &Program, coverage: &mut Coverage) {
+    if program.is_consensus != Some(true) {
+        return;
+    }
+    let checks = program.consensus_checks();
+    let mut add = |is_missing, kind, reason, missing| {
+        if is_missing {
+            Remark::new(RemarkClass::Gap, kind, reason, &format!("add {missing} in [program.log]")).add_to(coverage);
+        }
+    };
+    let epoch = r"`(?<epoch>\d+)` to the pattern `leader`";
+    add(checks.one_leader == Enforcement::Ignored, "no-epochs", "one leader for each epoch", epoch);
+    let roles = "the patterns `candidate` and `follower`";
+    add(checks.rejoin == Enforcement::Ignored, "no-candidates", "that no member remains a candidate", roles);
+    let lacks_index = program.patterns_named(APPLIED.0).next().is_none();
+    add(lacks_index, "no-applied-index", "that every member catches up", "the pattern `applied`");
 }

@@ -35,6 +35,8 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "reseed",
     "command-window",
     "expendable",
+    "consensus",
+    "membership",
     OPERATIONS,
 ];
 

@@ -1,10 +1,12 @@
 //! The keys of `[program]`. The schema and `explain` need them in every build.
 //!
+//! - `consensus` has those of a consensus group.
 //! - `maelstrom` has those of `[program.maelstrom]`.
 //! - `operations` has those of `[program.operations]`.
 //! - `search` has those that searches write into their runs.
 //! - `lists` tells the keys that a scenario has chosen from the declared ones.
 
+pub(crate) mod consensus;
 #[cfg(feature = "programs")]
 mod lists;
 mod maelstrom;
@@ -155,7 +157,7 @@ pub(crate) static PARAMS: &[Param] = &[
     TMPFS,
     optional("images", Shape::Text, "the directory that contains the images; `images` by default"),
     optional("compose", Shape::Names, "a Compose file, or a list of them; the services become groups"),
-    optional("test", Shape::Table(TEST), "test commands, which replace the clients"),
+    optional("test", Shape::Table(TEST), "test commands, which replace the clients; `after` can also follow them"),
     optional(
         OPERATIONS,
         Shape::Table(SETTINGS),
@@ -165,6 +167,8 @@ pub(crate) static PARAMS: &[Param] = &[
     ENV,
     FILES,
     LOG,
+    consensus::CONSENSUS,
+    consensus::MEMBERSHIP,
     optional("groups", OPEN, "node groups with separate settings, by name; they are the last nodes, in order"),
     Param::flag("heal", true, "without [heal], end the faults at 60% of the duration and check recovery"),
     Param::choice(
@@ -215,7 +219,7 @@ pub(crate) static PARAMS: &[Param] = &[
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
     optional(
         "execution-model",
-        Shape::Count(2, 6),
+        Shape::Count(2, 7),
         "the version of the execution model; by default the latest, or the one that a saved case was found with",
     ),
 ];

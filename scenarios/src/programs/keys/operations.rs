@@ -1,6 +1,6 @@
 //! The keys of `[program.operations]`.
 
-use shaketable_sim::param::{Param, Shape};
+use shaketable_sim::param::{Args, Param, Shape, Value};
 
 use super::params::{OPEN, optional};
 
@@ -19,6 +19,12 @@ const END: Param =
     optional("end", Shape::Text, "a regular expression for the end of a response; for `tcp`, a newline by default");
 const REJECTED: Param = optional("rejected", Shape::Text, "the condition for a request that certainly had no effect");
 
+pub(crate) const VALUE_SIZE: Param = optional(
+    "value-size",
+    Shape::Count(1, 1 << 20),
+    "the length of each written value in bytes, padded with leading zeros; with `consensus`, hunts vary it by default",
+);
+
 /// The keys beside the operations. The first six are defaults for all steps.
 pub(crate) static SETTINGS: &[Param] = &[
     NODE,
@@ -27,6 +33,7 @@ pub(crate) static SETTINGS: &[Param] = &[
     HEADERS,
     END,
     REJECTED,
+    VALUE_SIZE,
     optional("agree", Shape::Flag, "read each set at every replica in the end, and compare the results"),
     optional("visible-within", Shape::Span, "the time for which reads may miss an acknowledged element"),
     optional("durable-within", Shape::Span, "the time for which a fault may undo an acknowledged addition"),
@@ -71,3 +78,16 @@ pub(crate) static CONDITION: &[Param] = &[
     optional("has", Shape::Text, "a selector that finds something"),
     optional("lacks", Shape::Text, "a selector that finds nothing"),
 ];
+
+/// Returns `value-size` in the values of `[program]`.
+pub(crate) fn value_size(args: &Args) -> Option<u64> {
+    let Value::Table(table) = args.get(OPERATIONS)? else { return None };
+    table.get(VALUE_SIZE.name).map(|_| table.count(VALUE_SIZE.name))
+}
+
+/// Sets it. The scenario must have templates.
+pub(crate) fn set_value_size(args: &mut Args, size: u64) {
+    let mut table = args.table(OPERATIONS).clone();
+    table.set(VALUE_SIZE.name, Value::Count(size));
+    args.set(OPERATIONS, Value::Table(table));
+}

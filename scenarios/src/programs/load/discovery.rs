@@ -179,7 +179,11 @@ impl Reader {
                     program.software(node.index(), plan.nodes).container.host_path(format!("{IMAGE_TEMPLATES}/{id}"));
                 kind_of(id).is_some() && !in_image.is_some_and(|path| is_executable(&path))
             });
-            self = Reader { program: Arc::into_inner(program).expect("the run has ended"), errors: Vec::new() };
+            self = Reader {
+                program: Arc::into_inner(program).expect("the run has ended"),
+                errors: Vec::new(),
+                local_placeholder: None,
+            };
             self.keep_stated_faults(&mut found, raw, root);
             args.set(KEY, Value::Table(complete(&stated, &found, &names)));
             self.read_discovery(args, raw);

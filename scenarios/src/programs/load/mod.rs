@@ -2,6 +2,7 @@
 
 mod binds;
 mod command;
+mod consensus;
 pub(super) mod container;
 mod declare;
 mod discovery;
@@ -100,7 +101,7 @@ pub(super) fn load<'a>(
     if let Some(directory) = raw.get("directory").filter(|_| !paths.base.is_dir()) {
         return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
     }
-    let mut reader = Reader { program: settings(&args, file, paths), errors };
+    let mut reader = Reader { program: settings(&args, file, paths), errors, local_placeholder: None };
     reader.program.mentions_address = mentions_address(raw) || root.get("clients").is_some_and(mentions_address);
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
@@ -120,6 +121,8 @@ pub(super) fn load<'a>(
     reader.check_reseeds(raw);
     reader.client(root, raw, needs_client);
     reader.operations(&args, raw, root, source);
+    reader.after_clients(&args, raw, root);
+    reader.consensus(&args, raw);
     if reader.errors.len() > test_errors {
         return Err(reader.errors);
     }
@@ -156,6 +159,9 @@ fn settings(args: &Args, file: &Path, paths: Paths) -> Program {
         client: None,
         operations: None,
         tests: None,
+        after_clients: None,
+        is_consensus: None,
+        membership: None,
         catalog: Default::default(),
         discovery: Default::default(),
         history: None,
@@ -194,6 +200,8 @@ fn is_built_in_milestone(name: &str) -> bool {
 struct Reader {
     program: Program,
     errors: Vec<ParamError>,
+    /// A placeholder that only the template being read has.
+    local_placeholder: Option<&'static str>,
 }
 
 impl Reader {
@@ -248,9 +256,11 @@ impl Reader {
     /// Checks the placeholders of a text. Returns it with Unix line endings.
     fn template(&mut self, raw: &Raw, in_list: bool) -> String {
         let (program, template) = (&self.program, &text(Some(raw)).unwrap_or_default().replace("\r\n", "\n"));
-        if let Err(word) = expand(template, &|word| program.placeholder(word, 0, 1, in_list)) {
+        let local = |word: &str| (self.local_placeholder == Some(word)).then(String::new);
+        if let Err(word) = expand(template, &|word| local(word).or_else(|| program.placeholder(word, 0, 1, in_list))) {
             let lists = program.lists.iter().map(|list| list.name).filter(|_| !in_list);
             let known = PLACEHOLDERS.into_iter().chain(program.ports.iter().map(|(name, _)| *name)).chain(lists);
+            let known = known.chain(self.local_placeholder);
             let help = format!("{} (`{{{{{word}}}}}` stands for the text itself)", suggest(&word, known));
             self.errors.push(raw.error(format!("unknown placeholder `{{{word}}}`")).help(help));
         } else if template.contains('\0') {

@@ -28,6 +28,12 @@ pub(in crate::programs) fn excerpt(log: &[String]) -> Vec<&str> {
     headline.chain(tail.iter().map(String::as_str)).collect()
 }
 
+/// Returns the number that the pattern with this name captures in a line.
+pub(super) fn captured(line: &str, patterns: &[(&'static str, Regex)], (name, capture): (&str, &str)) -> Option<u64> {
+    let (_, pattern) = patterns.iter().find(|(known, _)| *known == name)?;
+    pattern.captures(&without_colours(line))?.name(capture)?.as_str().parse().ok()
+}
+
 pub(in crate::programs) struct Log {
     tail: VecDeque<String>,
     pub(in crate::programs) observation: Observation,
@@ -87,6 +93,11 @@ impl Log {
             matched.push(*name);
         }
         matched
+    }
+
+    /// Takes the applied index from a line that the pattern `applied` has matched.
+    pub(in crate::programs) fn note_applied(&mut self, index: u64) {
+        (self.observation.commit, self.observation.applied) = (index, index);
     }
 
     /// Returns all lines that it has kept.

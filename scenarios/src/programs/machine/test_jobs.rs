@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shaketable_guest::{Error, ExitStatus, Job, Output};
+use shaketable_guest::{Command, Error, ExitStatus, Job, Output};
 use shaketable_sim::id::{ClientId, NodeId, RequestId};
 use shaketable_sim::protocol::internal::{ProgramEvent, PropertyState, Remark, RemarkClass, Symptom};
 use shaketable_sim::rng::Seed;
@@ -34,7 +34,7 @@ const RETRY: Span = Span::millis(100);
 const OUTLASTED: &str = "failed in a longer outage than its scenario states, which does not count";
 
 fn tests(config: &Config) -> &Tests {
-    config.program.tests.as_ref().expect("only scenarios with tests start commands")
+    config.program.test_commands().expect("only scenarios with tests start commands")
 }
 
 struct Running {
@@ -43,7 +43,7 @@ struct Running {
     machine: NodeId,
     /// By the machine's monotonic clock.
     started: Instant,
-    /// `None` in the start-up.
+    /// `None` in the start-up, and after the clients.
     request: Option<RequestId>,
     /// Describes a failure that would not count, because a fault may have caused it.
     excuse: Option<&'static str>,
@@ -56,6 +56,12 @@ struct Running {
 impl Running {
     fn command(&self) -> &TestCommand {
         tests(&self.config).command(&self.id).expect("it was started")
+    }
+
+    /// The command that follows the clients has no request, and counts as that of the first one.
+    fn slot(&self) -> Option<ClientId> {
+        let follows_clients = self.config.program.after_clients.is_some();
+        self.request.map(|id| id.op.client).or(follows_clients.then(|| ClientId::at(0)))
     }
 
     /// Returns whether it is `during`, and the faults have outlasted the period that it tolerates.
@@ -107,6 +113,9 @@ impl Running {
     fn end(self, what: &str, ending: Option<Ending>, io: &mut Io<'_>) {
         io.actions.push(Action::Log(format!("({})", self.summary(what))));
         io.actions.extend(self.request.map(|request| Action::Respond(request, json!(ending))));
+        if self.config.program.after_clients.is_some() && matches!(ending, Some(Ending::Passed | Ending::Failed)) {
+            io.actions.push(Action::Program(ProgramEvent::AfterEnded));
+        }
         io.actions.extend(match ending {
             // Its tests are judged after the run, by comparison.
             _ if self.command().kind == Kind::Suite => None,
@@ -206,8 +215,19 @@ impl Jobs {
         request: Option<RequestId>,
         io: &mut Io<'_>,
     ) {
+        self.spawn(host, config, (launch, config.command(launch.line, launch.machine)), request, io);
+    }
+
+    /// Starts a command whose placeholders have been filled.
+    pub(super) fn spawn(
+        &mut self,
+        host: &Host,
+        config: &Config,
+        (launch, mut command): (&Launch<'_>, Command),
+        request: Option<RequestId>,
+        io: &mut Io<'_>,
+    ) {
         let (machine, id) = (launch.machine, launch.command.id.clone());
-        let mut command = config.command(launch.line, machine);
         command.args.extend_from_slice(&config.test_filter);
         if launch.command.template().is_some() {
             // An image has a working directory of its own.
@@ -284,7 +304,7 @@ impl Jobs {
     }
 
     pub(super) fn job_in(&self, slot: ClientId) -> Option<Job> {
-        let found = self.running.iter().find(|(_, running)| running.request.is_some_and(|id| id.op.client == slot));
+        let found = self.running.iter().find(|(_, running)| running.slot() == Some(slot));
         found.map(|(&job, _)| job)
     }
 

@@ -2,6 +2,7 @@
 
 mod cache_key;
 mod recordings;
+mod value_sizes;
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -55,12 +56,14 @@ pub(crate) struct Supervised {
     redaction: OnceLock<Redaction>,
     /// The result of the rehearsal of the operation templates, once it has one.
     template_error: Mutex<Option<Option<String>>>,
+    largest_value: OnceLock<Option<u64>>,
 }
 
 impl Supervised {
     pub(super) fn new(program: Arc<Program>, discovery: Option<Plan>) -> Supervised {
         let inputs = Tracker::new(Arc::clone(&program));
-        Supervised { program, discovery, inputs, redaction: OnceLock::new(), template_error: Mutex::default() }
+        let (redaction, template_error, largest_value) = Default::default();
+        Supervised { program, discovery, inputs, redaction, template_error, largest_value }
     }
 
     /// Runs the start-up alone. See [`boot`].
@@ -286,6 +289,14 @@ impl Runtime for Supervised {
             varied.set(SYNC_STARTUP, Value::Flag(true));
             varied
         })
+    }
+
+    fn ends_at_wrong_response(&self) -> bool {
+        self.program.model.has(Feature::EarlyVerdicts) && self.program.maelstrom.is_none()
+    }
+
+    fn largest_value(&self, setting: &Setting<'_>) -> Option<u64> {
+        *self.largest_value.get_or_init(|| value_sizes::largest(&self.program, setting))
     }
 
     fn dependencies(&self, nodes: usize) -> Vec<NodeId> {

@@ -105,6 +105,10 @@ pub(in crate::programs) enum Feature {
     ProjectInPlace,
     /// The cause of a failure after the heal counts the other failed tests.
     CountedFailures,
+    /// Every wait after the heal makes all clients back off.
+    SharedBackoff,
+    /// Generated runs end at their first wrong response.
+    EarlyVerdicts,
 }
 
 impl Feature {
@@ -122,6 +126,7 @@ impl Feature {
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
             AllRequests | ProjectAsOnHost | HostPorts | ShortWrites => 5,
             ProgressMarks | ProjectInPlace | CountedFailures => 6,
+            SharedBackoff | EarlyVerdicts => 7,
         }
     }
 }

@@ -9,6 +9,7 @@
 //! - `execution_model` says which features a version has.
 
 pub(super) mod addresses;
+pub(super) mod consensus;
 pub(super) mod container;
 pub(super) mod discovery;
 pub(super) mod execution_model;

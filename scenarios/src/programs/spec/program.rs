@@ -63,7 +63,13 @@ pub(in crate::programs) struct Program {
     pub(in crate::programs) client: Option<Software>,
     /// The templates that replace a client program. `client` then has no command.
     pub(in crate::programs) operations: Option<Arc<Templates>>,
+    /// The test commands that replace the clients.
     pub(in crate::programs) tests: Option<Tests>,
+    /// The command `after` of a scenario with clients.
+    pub(in crate::programs) after_clients: Option<Tests>,
+    /// Whether the nodes form one consensus group, if the scenario says.
+    pub(in crate::programs) is_consensus: Option<bool>,
+    pub(in crate::programs) membership: Option<MembershipCommands>,
     pub(in crate::programs) catalog: crate::programs::spec::properties::Catalog,
     pub(in crate::programs) discovery: Discovery,
     /// The check of the history that the tests record.
@@ -89,6 +95,13 @@ pub(in crate::programs) struct Program {
     pub(in crate::programs) timer_slack: Span,
     pub(in crate::programs) enosys: Vec<String>,
     pub(in crate::programs) limits: Limits,
+}
+
+/// The validated content of `[program.membership]`.
+pub(in crate::programs) struct MembershipCommands {
+    pub(in crate::programs) add: CommandLine,
+    pub(in crate::programs) remove: CommandLine,
+    pub(in crate::programs) join: Option<CommandLine>,
 }
 
 pub(in crate::programs) struct Group {
@@ -223,8 +236,19 @@ impl Program {
         let Some(list) = self.lists.iter().find(|list| list.name == word && !in_list) else {
             return self.paths.placeholder(word);
         };
-        let members =
-            (0..nodes).filter(|&node| list.group.as_ref().is_none_or(|name| name == self.group_of(node, nodes).name));
+        self.list(list.name, nodes, &|_| true)
+    }
+
+    /// Returns the value of the list with this name, for the nodes that it `includes`.
+    pub(in crate::programs) fn list(
+        &self,
+        name: &str,
+        nodes: usize,
+        includes: &dyn Fn(usize) -> bool,
+    ) -> Option<String> {
+        let list = self.lists.iter().find(|list| list.name == name)?;
+        let is_in_group = |node| list.group.as_ref().is_none_or(|name| name == self.group_of(node, nodes).name);
+        let members = (0..nodes).filter(|&node| includes(node) && is_in_group(node));
         let items = members
             .map(|node| expand(&list.each, &|word| self.placeholder(word, node, nodes, true)).unwrap_or_default());
         Some(items.collect::<Vec<_>>().join(&list.join))

@@ -4,13 +4,16 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use shaketable_sim::check::invariant::Property;
+use shaketable_sim::check::leaders::ELECTION_SAFETY;
 use shaketable_sim::history::History;
 use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::EVENTUAL;
-use shaketable_sim::protocol::internal::{CrashPoint, HostedWorkload, Hosting, NodeNames, Requirement};
+use shaketable_sim::protocol::internal::{
+    CrashPoint, Enforcement, HostedWorkload, Hosting, Membership, NodeNames, Requirement,
+};
 use shaketable_sim::protocol::{Protocol, ProtocolType, Service, Setting};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::run::Verdict;
@@ -28,15 +31,19 @@ use crate::programs::keys::operations::OPERATIONS;
 use crate::programs::keys::search::BETWEEN_READINGS;
 use crate::programs::machine::config::Config;
 use crate::programs::spec::addresses::why_fixed;
+use crate::programs::spec::consensus::APPLIED;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
+use crate::programs::spec::test_commands::DEFAULT_WITHIN;
 
 const FAULT_MODEL: &str = "fewer than half of the nodes down, paused or cut off for a while, with their synced files intact; \
                            power loss of any nodes; slow, full and failing disks; \
                            any loss, delay, duplication and reordering of packets; clocks that run up to 1% fast or slow";
 
 /// The built-in faults that would have no effect on a program.
-const UNSUPPORTED_FAULTS: [&str; 3] = ["campaign", "transfer", "reconfigure"];
+const UNSUPPORTED_FAULTS: [&str; 2] = ["campaign", "transfer"];
+
+const RECONFIGURE: &str = "reconfigure";
 
 /// Returns the descriptor of programs that use sockets.
 ///
@@ -78,6 +85,7 @@ pub(in crate::programs) fn build<S: Service>(
     let mut protocol = Protocol::<ProgramNode<S>>::with_plan("program", keys::DOC, configure)
         .notation("log lines start with `log:`; packets show their ports and their payload")
         .messages(messages)
+        .consensus_checks(program.consensus_checks())
         .fault_model_by(FAULT_MODEL, fault_model)
         .check(move |_, plan| unsupported(plan, &checked));
     for group in program.groups.iter().filter(|group| group.nodes > 0 && program.groups.len() > 1) {
@@ -108,8 +116,10 @@ fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Propert
     let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
     let ready = (has_readiness || has_probes).then_some(READY_AFTER_HEAL);
     let valid = (program.operations.is_some() && program.model.has(Feature::StrictResponses)).then_some(VALID_RESULTS);
-    protocol.properties =
-        [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(valid).chain(properties.iter().copied()).collect();
+    let elections = (program.consensus_checks().one_leader == Enforcement::Enforced).then_some(ELECTION_SAFETY);
+    let optional = [ready, valid, elections].into_iter().flatten();
+    protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(optional).chain(properties.iter().copied()).collect();
+    let commands: &[&str] = if program.membership.is_some() { &[RECONFIGURE] } else { &[] };
     protocol.node_names = node_names(program);
     protocol.lists_all_messages = program.maelstrom.is_none();
     let (leaders, messages, milestones) = (has_pattern(program, "leader"), protocol.messages, protocol.milestones);
@@ -120,6 +130,7 @@ fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Propert
         leaders,
         messages,
         milestones,
+        commands,
         ..fault_model(args, plan)
     })
 }
@@ -134,9 +145,18 @@ fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
 fn unsupported(plan: &Plan, program: &Program) -> Vec<(&'static str, ParamError)> {
     let can_upgrade = program.groups.iter().any(|group| group.software.upgrade.is_some());
     let faults = UNSUPPORTED_FAULTS.iter().filter(|name| plan.faults.iter().any(|fault| fault.kind.name == **name));
-    let mut errors: Vec<_> = faults
-        .map(|name| ("fault", ParamError::new(0..0, format!("the fault `{name}` does not apply to programs"))))
-        .collect();
+    let refuse = |name| {
+        let error = ParamError::new(0..0, format!("the fault `{name}` does not apply to programs"));
+        ("fault", error.help("write the server's own command in [program.commands], and run it with `exec`"))
+    };
+    let mut errors: Vec<_> = faults.map(refuse).collect();
+    if program.membership.is_none() && plan.faults.iter().any(|fault| fault.kind.name == RECONFIGURE) {
+        let error = ParamError::new(0..0, "the fault `reconfigure` needs the commands that change the members");
+        errors.push(("fault", error.help("write `add` and `remove` in [program.membership]")));
+    }
+    if program.after_clients.is_some() && plan.clients.count == 0 {
+        errors.push(("count", ParamError::new(0..0, "`after` runs on the machine of the first client")));
+    }
     if !can_upgrade && plan.faults.iter().any(|fault| fault.kind.name == "upgrade") {
         let error = ParamError::new(0..0, "the fault `upgrade` needs a second command");
         errors.push(("fault", error.help("write `upgrade = \"…\"` in `[program]`")));
@@ -147,7 +167,7 @@ fn unsupported(plan: &Plan, program: &Program) -> Vec<(&'static str, ParamError)
         let error = ParamError::new(0..0, format!("the fault `change-address` does not apply, because {why}"));
         errors.push(("fault", error.help("refer to nodes only by name, or use `terminate`")));
     }
-    if program.tests.is_some() && plan.heal.is_none() {
+    if program.test_commands().is_some() && plan.heal.is_none() {
         errors.push((
             "heal",
             ParamError::new(0..0, "test commands need a heal").help("remove `heal = false`, or add `[heal]`"),
@@ -188,7 +208,7 @@ fn hosting(program: &Program) -> Hosting {
     for (name, pattern) in patterns(program) {
         if milestones.iter().all(|known| known.name != name) {
             milestones.push(Milestone { name, doc: "a log line has matched the pattern with this name" });
-            if name == READY.name || name == "leader" {
+            if name == READY.name || name == "leader" || (name == APPLIED.0 && program.is_consensus == Some(true)) {
                 let otherwise =
                     intern(&format!("the pattern `{name} = '{pattern}'` in [program.log] matched no log line"));
                 required.push(Requirement { milestone: name, otherwise, explains_stall: name == READY.name });
@@ -224,6 +244,12 @@ fn hosting(program: &Program) -> Hosting {
         // Maelstrom defines its own workloads.
         verifies_recovery: program.model.has(Feature::VerifiedRecovery) && !is_maelstrom,
         backs_off: program.model.has(Feature::FreeIdleTime) && !is_maelstrom,
+        backs_off_for_all: program.model.has(Feature::SharedBackoff),
+        membership: program
+            .membership
+            .as_ref()
+            .map(|it| if it.join.is_some() { Membership::Join } else { Membership::Restart }),
+        after_within: program.after_clients.as_ref().map(|tests| tests.within.unwrap_or(DEFAULT_WITHIN)),
         relies_on_clock: program.relies_on_clock,
     }
 }

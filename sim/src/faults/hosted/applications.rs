@@ -269,6 +269,12 @@ pub trait FaultHandler {
     /// symptom of a violation, unless the core has it already.
     fn explain(&self, _: &mut Verdict, _: &mut Option<Symptom>, _end: Instant, _machines: &[FinalState]) {}
 
+    /// Changes a node's part in the cluster.
+    fn set_standing(&self, _: NodeId, _: crate::protocol::internal::Standing) {}
+
+    /// Reports that a run is waiting beyond its planned end.
+    fn on_overtime(&self, _describe: &dyn Fn() -> String) {}
+
     /// Adds what only the programs know about a run that has passed.
     fn summarize(&self, _: &mut crate::outcome::Diagnosis) {}
 }

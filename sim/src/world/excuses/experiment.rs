@@ -21,7 +21,7 @@ use crate::spec::Spec;
 use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
 use crate::time::Ppm;
 use crate::trace::{Sink, TextSink, json};
-use crate::world::{Blueprint, Core};
+use crate::world::{Blueprint, Core, isolation};
 
 /// The built-in faults that may exceed a fault model without being permanent.
 const DISK_LOSSES: [&str; 4] = ["wipe", "rot", "misdirected-write", "ignore-sync"];
@@ -138,8 +138,10 @@ impl<S: Spec> Blueprint<'_, S> {
         self.test_excuse(attempt, plan).0.into_outcome().run
     }
 
-    fn attempt(&self, plan: &Plan, mut trace: Option<TextSink<'_>>) -> Attempt<S> {
-        let mut attempt = Blueprint { plan, ..*self }.build().attempt(&mut |core| core.run(trace.take()));
+    fn attempt(&self, plan: &Plan, trace: Option<TextSink<'_>>) -> Attempt<S> {
+        let mut attempt = isolation::isolate(self.hooks, self.seed, trace, |mut trace| {
+            Blueprint { plan, ..*self }.build().attempt(&mut |core| core.run(trace.take()))
+        });
         attempt.suspect_clocks(plan);
         attempt
     }

@@ -10,12 +10,15 @@ use crate::plan::Plan;
 use crate::protocol::hosting::{Hosting, Requirement};
 use crate::run::Verdict;
 use crate::slab::Handle;
-use crate::time::{Instant, Span};
+use crate::time::Instant;
 
+mod after;
 mod applications;
 mod commands;
 mod control;
 mod final_reads;
+mod operator;
+mod pace;
 mod programs;
 mod read_back;
 mod sites;
@@ -23,11 +26,6 @@ mod storage;
 mod storm;
 
 pub(super) use applications::demands_recovery;
-
-/// A client that has not been served for this long pauses for a sixteenth of the further time, up
-/// to the maximum. Each failing request costs CPU time, and shows nothing new.
-const BACKOFF_AFTER: Span = Span::secs(5);
-const MAX_BACKOFF: Span = Span::secs(2);
 
 /// Fewer writes may all fail by chance.
 const MIN_FAILURES: usize = 5;
@@ -37,6 +35,8 @@ const MIN_FAILURES: usize = 5;
 pub(super) struct Hosted {
     settings: Hosting,
     test_commands: Option<commands::TestCommands>,
+    operator: Option<operator::Operator>,
+    after: after::After,
     /// The end of the period without faults that a program has requested.
     quiet_until: Instant,
     overtime_since: Option<Instant>,
@@ -49,6 +49,8 @@ impl Hosted {
         Hosted {
             settings,
             test_commands: None,
+            operator: None,
+            after: after::After::NotStarted,
             quiet_until: Instant::ZERO,
             overtime_since: None,
             sites: sites::SiteCounts::default(),
@@ -131,21 +133,6 @@ impl Core<'_> {
         self.push(self.now, Event::HostedRequest { id, op });
         if !self.has_test_commands() {
             self.wake_at(id.op.client, give_up);
-        }
-    }
-
-    /// Returns the earliest time of a client's next request. No pause outlasts the faults, or falls
-    /// within the stated time for recovery.
-    #[cold]
-    #[inline(never)]
-    pub(super) fn end_of_backoff(&self, client: ClientId, free: Instant) -> Instant {
-        let backs_off = self.hosting().is_some_and(|hosting| hosting.backs_off);
-        let Some(since) = self.clients[client.index()].unserved_since.filter(|_| backs_off) else { return free };
-        let pause = |since: Instant| Span::nanos(free.since(since.min(free)).as_nanos() / 16).min(MAX_BACKOFF);
-        match self.plan.heal {
-            Some(heal) if free >= heal.at => free + pause((since + BACKOFF_AFTER).max(heal.at + heal.within)),
-            Some(heal) => (free + pause(since + BACKOFF_AFTER)).min(heal.at),
-            None => free,
         }
     }
 

@@ -42,6 +42,11 @@ impl Core<'_> {
             ProgramEvent::Wake(other) => self.wake_programs(other),
             ProgramEvent::Site(site) => self.on_site(node, site),
             ProgramEvent::Entered(function) => self.cover_report(node, function),
+            ProgramEvent::Elected(leader, epoch) => {
+                self.check_election(leader, epoch, self.traits.consensus.one_leader)
+            }
+            ProgramEvent::MemberCommandEnded(failure) => self.on_member_command_ended(node, failure),
+            ProgramEvent::AfterEnded => self.on_after_ended(),
             ProgramEvent::Request { kind, route: (caller, server), phase } => {
                 let (from, to) = (self.endpoint(caller), self.endpoint(server));
                 self.note_message(|| Passing { phase, from, to, kind, epoch: 0 });
@@ -114,7 +119,10 @@ impl Core<'_> {
             self.clients_until = self.clients_until.min(self.end);
         }
         match unfinished {
-            Unfinished::Waiting => self.end += POLL,
+            Unfinished::Waiting => {
+                self.advance_after();
+                self.end += POLL;
+            }
             Unfinished::Inconclusive(why) => self.stop(Verdict::Inconclusive(why)),
             Unfinished::Violated(invariant, story, symptom) => {
                 self.diagnosis.symptom = Some(symptom);
@@ -141,10 +149,12 @@ impl Core<'_> {
             })
         };
         // One program's timeout must not hide a violation that another is about to show.
-        NodeId::all(self.plan.nodes).filter_map(poll).min_by_key(|unfinished| match unfinished {
-            Unfinished::Violated(..) => 0,
-            Unfinished::Waiting => 1,
-            Unfinished::Inconclusive(_) => 2,
+        NodeId::all(self.plan.nodes).filter_map(poll).chain(self.unfinished_after()).min_by_key(|unfinished| {
+            match unfinished {
+                Unfinished::Violated(..) => 0,
+                Unfinished::Waiting => 1,
+                Unfinished::Inconclusive(_) => 2,
+            }
         })
     }
 }

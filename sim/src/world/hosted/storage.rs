@@ -1,7 +1,5 @@
 //! Applies disk faults to the [files of hosted nodes](crate::protocol::internal::Storage).
 
-use serde_json::json;
-
 use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::id::NodeId;
 use crate::outcome::Abort;
@@ -11,6 +9,7 @@ use crate::time::{Instant, Ppm};
 use crate::world::Core;
 use crate::world::excuses::LossCause;
 use crate::world::machine::DiskLoss;
+use crate::world::tracing::LossEffect;
 
 /// The counter of stalled threads.
 const PREEMPTIONS: &str = "preemptions";
@@ -81,7 +80,7 @@ impl Core<'_> {
             self.machines[node.index()].disk_loss = DiskLoss::Unnoticed;
             self.note_loss(node, fault, LossCause::IgnoredSyncs(loss.promised));
         }
-        self.show_effect(|| json!({ "loses": node, "unsynced": loss.operations, "durable": 0, "torn": loss.torn }));
+        self.show_effect(|| LossEffect { loses: node, unsynced: loss.operations.clone(), durable: 0, torn: loss.torn });
         if loss.from_startup > 0 {
             self.evidence.startup_loss.get_or_insert(self.now);
         }

@@ -36,8 +36,8 @@ pub(in crate::world) struct Healed {
     pub(in crate::world) at: Instant,
     /// When a client was last answered since.
     pub(in crate::world) served: Instant,
-    /// The members at the heal.
-    pub(super) members: BTreeSet<NodeId>,
+    /// The members at the heal, and the programs that have been added since.
+    pub(in crate::world) members: BTreeSet<NodeId>,
     /// The nodes that had lost data at the heal. Restoring them has no deadline.
     damaged: BTreeSet<NodeId>,
     /// The most entries that each node has applied since the heal, until it has caught up.
@@ -45,7 +45,7 @@ pub(in crate::world) struct Healed {
     /// Number of log entries that they must catch up with.
     pub(super) commit: u64,
     /// The nodes that had to recover, once they have.
-    pub(super) recovered: BTreeSet<NodeId>,
+    pub(in crate::world) recovered: BTreeSet<NodeId>,
     /// The nodes and clients that some check of the recovery has omitted.
     pub(super) exempt: Set<Endpoint>,
     /// Whether an invariant that is checked after the heal has failed.
@@ -210,7 +210,13 @@ impl Core<'_> {
             return self.with_node_names(&format!("{node} is down"));
         }
         let applied = machine.observation.applied;
+        if applied >= commit {
+            return self.with_node_names(&format!("{node} has been a candidate since {}", machine.candidate_since));
+        }
         match machine.observation.leader {
+            _ if self.hosted.is_some() => self.with_node_names(&format!(
+                "{node} has logged the applied index {applied}, but {commit} had been applied before the heal"
+            )),
             _ if self.nodes().has_partial_snapshot(node) => format!(
                 "{node} has applied {applied} of the {commit} previously committed entries; it has part of a snapshot"
             ),

@@ -49,7 +49,7 @@ pub(in crate::world) struct Recovery {
     is_unobserved: bool,
     pub(super) overtime: Overtime,
     /// Whether the run has needed more time than its requests in flight may take.
-    is_extended: bool,
+    pub(in crate::world) is_extended: bool,
     /// When hosted clients start their final reads.
     pub(in crate::world) reads_start: Instant,
     /// The start of the read-back that is in progress.

@@ -69,6 +69,12 @@ impl Core<'_> {
         }
     }
 
+    /// Returns the oldest open wait since the heal, with its start.
+    pub(in crate::world) fn oldest_wait(&self) -> Option<(Instant, Party)> {
+        let waits = self.recovery.rule.iter().flat_map(Rule::waits);
+        waits.filter_map(|(party, waiter)| Some((waiter.since()?, party))).min_by_key(|(since, _)| *since)
+    }
+
     fn overdue(&self) -> Option<Party> {
         self.recovery.rule.as_ref()?.deadline().filter(|(at, _)| *at <= self.now).map(|(_, party)| party)
     }
@@ -96,7 +102,7 @@ impl Core<'_> {
         let core = self.core_since(&healed, &health);
         let cut_off = self.cut_off_from_leaders(&health, &core);
         let voters = healed.members.iter().copied().filter(|&node| views.all_include(node));
-        let members = voters.chain(self.learners()).collect();
+        let members = voters.chain(self.learners()).chain(self.joining_program()).collect();
         let required = self.required_nodes(&healed, &health, &cut_off, &members);
         let is_due = rule.deadline().is_some_and(|(at, _)| at <= self.now);
         let reads_elsewhere = is_due && self.reads_only_outside(&core);
@@ -109,7 +115,8 @@ impl Core<'_> {
             }
         }
         for (node, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
-            let lags = members.contains(&node) && machine.observation.applied < healed.commit;
+            let lags = members.contains(&node)
+                && (machine.observation.applied < healed.commit || self.awaits_rejoin(node, healed.at));
             let is_needed = members.contains(&node) || views.others.iter().any(|set| set.members.contains(&node));
             if !(required.contains(&node) && (lags || (is_needed && !machine.up))) {
                 rule.release(Party::Node(node));
@@ -174,9 +181,15 @@ impl Core<'_> {
         self.recovery.rule.as_ref().map(|rule| rule.waiting_for(half, self.now)).unwrap_or_default()
     }
 
+    fn is_behind(&self, node: NodeId, commit: u64) -> bool {
+        let machine = &self.machines[node.index()];
+        !machine.up || machine.observation.applied < commit
+    }
+
     fn blame(&mut self, overdue: Party) {
         let (healed, bound) = (self.healed.as_ref().expect("the rule starts at the heal"), self.recovery.bound);
         let (mut classes, mut clients, mut nodes, mut change) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut is_behind = false;
         for (party, since) in self.stalled(self.now - bound) {
             match party {
                 Party::Class { is_read } => {
@@ -189,7 +202,10 @@ impl Core<'_> {
                         format!("{}; it has had no success since {since}", self.describe_unserved(client)),
                     );
                 }
-                Party::Node(node) => nodes.push(self.describe_lagging(node, healed.commit)),
+                Party::Node(node) => {
+                    is_behind |= self.is_behind(node, healed.commit);
+                    nodes.push(self.describe_lagging(node, healed.commit));
+                }
                 Party::Change => change.extend(self.awaited_change(healed).map(|sets| {
                     let [one, other] = sets.map(|voters| names(voters.members.iter()));
                     format!(
@@ -200,7 +216,8 @@ impl Core<'_> {
         }
         let property = match (classes.len() + clients.len(), nodes.len()) {
             (1.., _) => "service",
-            (0, 1..) => "catch-up",
+            (0, 1..) if is_behind => "catch-up",
+            (0, 1..) => "rejoin",
             (0, 0) => "membership-change",
         };
         let symptom = match overdue {
@@ -208,16 +225,20 @@ impl Core<'_> {
             Party::Class { is_read: true } => "no read has succeeded".to_owned(),
             Party::Class { is_read: false } => "no write has succeeded".to_owned(),
             Party::Client(client) => format!("no operation of {client} has succeeded"),
-            Party::Node(node) => self.with_node_names(&format!("{node} has not caught up")),
+            Party::Node(node) if self.is_behind(node, healed.commit) => {
+                self.with_node_names(&format!("{node} has not caught up"))
+            }
+            Party::Node(node) => self.with_node_names(&format!("{node} has not rejoined the cluster")),
             Party::Change => "a membership change has not completed".to_owned(),
         };
         let mut story =
             vec![format!("{symptom} within the recovery bound of {bound}; the faults ended at {}", healed.at)];
         story.extend([classes, clients, nodes, change].into_iter().flat_map(|lines| lines.into_iter().take(DESCRIBED)));
+        story.extend(self.describe_operator());
         let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
         story.push(describe_reachability(&up, &self.network));
         story.extend(self.describe_bound());
-        if let (Party::Node(node), "catch-up") = (overdue, property) {
+        if let (Party::Node(node), "catch-up" | "rejoin") = (overdue, property) {
             story.push(Subject::Node(self.with_node_names(&node.to_string())).line());
         }
         self.fail("liveness", property.to_owned(), story);

@@ -155,6 +155,8 @@ impl<N: Node> Nodes for Typed<'_, N> {
             copyable: N::COPYABLE,
             epoch_name: N::EPOCH_NAME,
             is_built_in: self.hooks.is_built_in,
+            is_adapter: N::ADAPTER_COMMANDS.is_some(),
+            consensus: self.hooks.consensus.unwrap_or(N::CONSENSUS_CHECKS),
             limits_membership_changes: self.hooks.limits_membership_changes,
             several_logs: N::has_several_logs(self.config),
             syncs_at_boot: self.hooks.syncs_at_boot,
@@ -217,6 +219,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
                     _ => true,
                 });
                 if let Some(remedy) = remedy.filter(|_| self.effects.iter().all(|it| matches!(it, Effect::Note(_)))) {
+                    core.machines[node.index()].last_command = None;
                     core.ignore_command(index, Some(node), remedy);
                 }
             }
@@ -317,6 +320,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
 
     fn learners(&self, node: NodeId) -> Vec<NodeId> {
         self.processes[node.index()].state.as_deref().map(N::learners).unwrap_or_default()
+    }
+
+    fn highest_log_term(&self, node: NodeId) -> u64 {
+        self.processes[node.index()].state.as_deref().map_or(0, N::highest_log_term)
     }
 
     fn has_partial_snapshot(&self, node: NodeId) -> bool {

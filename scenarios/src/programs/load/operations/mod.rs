@@ -11,7 +11,7 @@ use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::protocol::Duty;
 
 use super::{Reader, setting, text};
-use crate::programs::keys::operations::OPERATIONS;
+use crate::programs::keys::operations::{OPERATIONS, VALUE_SIZE};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::operations::workloads::{BACKUP, RESTORE, WORKLOADS, WorkloadType};
 use crate::programs::spec::operations::{Guarantees, Templates};
@@ -91,6 +91,9 @@ impl Reader {
             are_rehearsed: root.get("recorded").is_some(),
         };
         self.check_guarantees(&templates, table, root);
+        if let Some(place) = table.get(VALUE_SIZE.name).filter(|_| !workload.has_opaque_values()) {
+            self.errors.push(place.error(format!("the workload `{}` has no values that can be padded", workload.name)));
+        }
         self.program.client = Some(software);
         self.program.operations = Some(Arc::new(templates));
     }

@@ -20,6 +20,9 @@ use crate::runtime::races::{IGNORE_RACES, RACE};
 
 const CONCURRENCY: u64 = 4;
 
+/// The keys of `[program.test]` that a scenario with clients can have.
+const BESIDE_CLIENTS: [&str; 3] = ["after", "within", "env"];
+
 /// The keys of `[check]` that apply only to the history of clients.
 const HISTORY_KEYS: [&str; 4] = ["level", "model", "isolation", "sessions"];
 
@@ -33,11 +36,14 @@ impl Reader {
     /// Reads the tests of `[program]`. The groups must have been read.
     pub(super) fn test_commands(&mut self, args: &Args, raw: &Raw, root: &Raw) {
         let (table, clients) = (setting(raw, "test"), root.get("clients"));
-        let has_command = clients.is_some_and(|clients| clients.get("command").is_some());
-        if self.program.maelstrom.is_some() || has_command || has_templates(root) {
-            let error =
-                table.map(|table| table.error("test commands replace the clients, and this scenario has clients"));
-            return self.errors.extend(error.map(|error| error.help("use a separate scenario for each")));
+        if self.has_clients(root) {
+            let is_refused = |key: &str| self.program.maelstrom.is_some() || !BESIDE_CLIENTS.contains(&key);
+            let refused = table.iter().flat_map(|table| table.entries()).find(|entry| is_refused(&entry.key));
+            let error = refused.and(table).map(|table| {
+                let error = table.error("test commands replace the clients, and this scenario has clients");
+                error.help("use a separate scenario for each; only `after` can follow the clients of a server")
+            });
+            return self.errors.extend(error);
         }
         let (no_args, empty) = (Args::default(), Raw { at: raw.at.clone(), kind: RawKind::Table(Vec::new()) });
         let mut tests = self.read_tests(table.map_or(&no_args, |_| args.table("test")), table.unwrap_or(&empty));
@@ -64,8 +70,27 @@ impl Reader {
         }
     }
 
-    fn read_tests(&mut self, args: &Args, raw: &Raw) -> Tests {
-        let machine = NodeId::at(self.program.node_count());
+    fn has_clients(&self, root: &Raw) -> bool {
+        let has_command = root.get("clients").is_some_and(|clients| clients.get("command").is_some());
+        self.program.maelstrom.is_some() || has_command || has_templates(root)
+    }
+
+    /// Reads the command `after` of a scenario with clients, which must have been read.
+    pub(super) fn after_clients(&mut self, args: &Args, raw: &Raw, root: &Raw) {
+        let table = setting(raw, "test").filter(|_| self.has_clients(root));
+        let (Some(table), Some(software)) = (table, self.program.client.clone()) else { return };
+        let Some(command) = table.get("after") else {
+            let is_reported = table.entries().iter().any(|entry| !BESIDE_CLIENTS.contains(&entry.key.as_str()));
+            return self.errors.extend((!is_reported).then(|| table.error("missing key `after`")));
+        };
+        let mut tests = self.test_settings(args.table("test"), table);
+        let places = vec![(NodeId::at(self.program.node_count()), self.command_in(&software, command))];
+        tests.commands.push(TestCommand { id: "after".to_owned(), kind: Kind::After, is_qualified: false, places });
+        self.program.after_clients = Some(Tests { is_patient: false, ..tests });
+    }
+
+    /// Reads `within` and `env`.
+    fn test_settings(&mut self, args: &Args, raw: &Raw) -> Tests {
         let mut tests = Tests { within: raw.get("within").map(|_| args.span("within")), ..Tests::default() };
         tests.is_patient = tests.within.is_none() && self.program.supports_harness();
         if let Some(place) = raw.get("within").filter(|_| tests.within == Some(Span::ZERO)) {
@@ -78,6 +103,12 @@ impl Reader {
             }
             tests.env.push((name, self.template(place, false)));
         }
+        tests
+    }
+
+    fn read_tests(&mut self, args: &Args, raw: &Raw) -> Tests {
+        let machine = NodeId::at(self.program.node_count());
+        let mut tests = self.test_settings(args, raw);
         if let Some(place) = raw.get(REPLACE_SERVICE) {
             let error = place.error(format!("`{REPLACE_SERVICE}` needs a `service` of a Compose file"));
             self.errors.push(error.help("to start no node of a group, give it `nodes = 0`"));

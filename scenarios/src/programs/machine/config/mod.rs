@@ -22,6 +22,7 @@ use super::history::{self, RecordedHistory};
 use super::io::Action;
 use super::races::Script;
 use super::{inputs, observer};
+use crate::programs::keys::operations::value_size;
 use crate::programs::keys::search::{
     COMMAND_WINDOW, RACE_SCRIPT, Reseed, SUSPECT, TEMPLATE_ERROR, clock_readers, has_crash_sites, reseeds, test_key,
 };
@@ -53,6 +54,7 @@ pub(in crate::programs) struct Config {
     pub(in crate::programs) workload: &'static str,
     pub(in crate::programs) client_timeout: Span,
     pub(in crate::programs) client_give_up: Span,
+    pub(in crate::programs) value_size: Option<usize>,
     pub(in crate::programs) seeds_per_startup: u64,
     pub(in crate::programs) test_template: Option<&'static str>,
     /// The arguments that select one test of the suite.
@@ -136,6 +138,7 @@ impl Config {
             workload: plan.clients.workload,
             client_timeout: plan.clients.timeout,
             client_give_up: plan.clients.give_up,
+            value_size: value_size(args).map(|size| size as usize),
             seeds_per_startup: program.seeds_per_startup(args),
             sync_latency: plan.disk.sync,
             upgraded: false,
@@ -193,6 +196,11 @@ impl Config {
     }
 
     pub(in crate::programs) fn command(&self, line: &CommandLine, machine: NodeId) -> Command {
+        self.command_with(line, machine, &|template| self.expand(template, machine))
+    }
+
+    /// Like [`command`](Config::command), with another way to fill the placeholders of the line.
+    pub(super) fn command_with(&self, line: &CommandLine, machine: NodeId, fill: &dyn Fn(&str) -> String) -> Command {
         let own = &self.software(machine).env;
         let defaults =
             self.image_env(machine).unwrap_or_else(|| DEFAULT_ENV.map(|(name, value)| (name, value.into())).into());
@@ -211,7 +219,7 @@ impl Config {
         let env = env.chain(history);
         Command {
             program: line.executable.clone(),
-            args: shlex::Shlex::new(&self.expand(&line.template, machine)).skip(1).collect(),
+            args: shlex::Shlex::new(&fill(&line.template)).skip(1).collect(),
             env: env.map(|(name, value)| format!("{name}={}", self.expand(value, machine))).collect(),
         }
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use shaketable_guest::{Error, ExitStatus, Packet};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{
-    ApplicationFault, Diagnosis, FaultHandler, FinalState, ProgramEvent, Symptom,
+    ApplicationFault, Diagnosis, FaultHandler, FinalState, ProgramEvent, Standing, Symptom,
 };
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
@@ -34,6 +34,14 @@ impl FaultHandler for Cluster {
 
     fn explain(&self, verdict: &mut Verdict, symptom: &mut Option<Symptom>, end: Instant, machines: &[FinalState]) {
         self.on_end(verdict, symptom, end, machines);
+    }
+
+    fn set_standing(&self, node: NodeId, standing: Standing) {
+        self.change_standing(node, standing);
+    }
+
+    fn on_overtime(&self, describe: &dyn Fn() -> String) {
+        self.overtime.print_if_due(describe);
     }
 
     fn summarize(&self, diagnosis: &mut Diagnosis) {

@@ -118,8 +118,9 @@ impl Guest {
         let check =
             software.service.health_check.as_ref().filter(|_| !config.program.discovery.unhealthy.contains(&self.me));
         self.health = check.map(|check| Health::new(check, self.now, self.health_rules()));
+        let joined = self.join_command().filter(|_| !self.config.upgraded);
         let mut machine = self.host.machine.borrow_mut();
-        machine.spawn(&self.config.command(command, self.me))?;
+        machine.spawn(&joined.unwrap_or_else(|| self.config.command(command, self.me)))?;
         machine.write_stdin(&input);
         Ok(())
     }
@@ -177,6 +178,8 @@ impl Guest {
             // Refusing damaged data is correct, and a restart would not help.
             io.actions.push(Action::Log(format!("(the program {status}, and stays down: its disk is corrupted)")));
             (self.log.observation.role, self.log.is_starting, self.health) = (Role::Faulty, false, None);
+        } else if self.may_exit_as_non_member(status) {
+            self.restart_as_non_member(status, io)?;
         } else if self.follows_lost_child(status) {
             self.restart_after_lost_child(status, io)?;
         } else if self.may_restart(status) {

@@ -1,5 +1,6 @@
 //! A program on its machine, from one boot to the next crash.
 
+mod consensus;
 mod dependencies;
 mod endpoint;
 mod evidence;
@@ -9,6 +10,7 @@ mod life_cycle;
 mod neighbors;
 mod operations;
 mod outputs;
+mod overtime_notice;
 mod packets;
 mod races;
 mod records;
@@ -16,14 +18,14 @@ mod stopping;
 mod suite;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
 use shaketable_guest::container::SharedVolumes;
 use shaketable_guest::{Error, ExitStatus, Job, Output};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::Control;
+use shaketable_sim::protocol::internal::{Control, Standing};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
@@ -59,6 +61,11 @@ pub(in crate::programs) struct Cluster {
     machines: RefCell<BTreeMap<NodeId, Weak<Host>>>,
     hosts: Hosts,
     elections: Cell<u64>,
+    /// A node that is missing is a member.
+    standings: RefCell<BTreeMap<NodeId, Standing>>,
+    /// The nodes that have been added again, on an empty disk.
+    joined: RefCell<BTreeSet<NodeId>>,
+    overtime: overtime_notice::Notice,
     pub(in crate::programs) peers: Rc<RefCell<Peers>>,
     pub(in crate::programs) ledger: RefCell<Ledger>,
     pub(in crate::programs) faults: RefCell<Faults>,
@@ -76,6 +83,9 @@ impl Cluster {
     /// Forgets an earlier run.
     pub(in crate::programs) fn reset(&self) {
         self.elections.set(0);
+        self.standings.take();
+        self.joined.take();
+        self.overtime.reset();
         self.peers.take();
         self.ledger.take();
         self.faults.take();
@@ -107,6 +117,8 @@ pub(in crate::programs) struct Guest {
     kill_at: Option<Instant>,
     /// The running jobs, with their names and logs.
     jobs: Vec<(Job, &'static str, Log)>,
+    /// The last job that has added or removed a member.
+    member_command: Option<Job>,
     pub(in crate::programs) tests: Jobs,
     /// The built-in client, if this is its machine.
     client: Option<Client>,
@@ -177,6 +189,7 @@ impl Guest {
             has_lost_child: false,
             kill_at: None,
             jobs: Vec::new(),
+            member_command: None,
             tests: Jobs::default(),
             client: config
                 .program
@@ -263,6 +276,15 @@ impl Guest {
             let (name, command) = found.expect("the loader has checked the name");
             return self.start_job(name, command, io);
         }
+        match *control {
+            Control::AddMember(member) => return self.start_member_command(member, true, io),
+            Control::RemoveMember(member) => return self.start_member_command(member, false, io),
+            Control::RunAfter => {
+                self.start_after(io);
+                return Ok(());
+            }
+            _ => {}
+        }
         if *control == Control::Healed {
             // A suite's faults outlast the heal.
             self.cluster.faults.borrow_mut().requests.is_closed = self.config.program.suite().is_none();
@@ -313,10 +335,13 @@ impl Guest {
 
     fn on_job_exit(&mut self, job: Job, status: ExitStatus, io: &mut Io<'_>) {
         self.health.iter_mut().for_each(|health| health.on_job_exit(job, status, self.now, io));
-        for (_, name, log) in self.jobs.extract_if(.., |(known, ..)| *known == job) {
+        for (_, name, log) in Vec::from_iter(self.jobs.extract_if(.., |(known, ..)| *known == job)) {
             let ending = format!("the command `{name}` {status}");
             let failure = (status != ExitStatus::Code(0)).then(|| log.after(&ending));
             io.actions.push(Action::Log(format!("({ending})")));
+            if let Some(end) = self.member_command_end(job, failure.as_ref()) {
+                return io.actions.push(end);
+            }
             let is_hook = name == POST_START && self.config.program.commands.iter().all(|(known, _)| *known != name);
             io.actions.extend((failure.is_some() || !is_hook).then_some(Action::JobEnded { name, failure }));
         }

@@ -128,6 +128,7 @@ impl Guest {
         let patterns = if self.setup_input.is_some() { &[][..] } else { &self.config.software(self.me).patterns };
         let matched = self.log.add(line, patterns, &next_epoch);
         self.note_log_line(line, io);
+        self.note_consensus_state(line, &matched, io);
         io.actions.push(Action::Log(printable(line)));
         io.actions.extend(matched.into_iter().map(|name| Action::Reached(Milestone { name, doc: "" })));
         let name = self.config.name(self.me);

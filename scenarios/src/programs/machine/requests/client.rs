@@ -137,7 +137,7 @@ impl Client {
             let Some(backup) = backup else { return self.actions.push(Action::Respond(id, json!({ "type": "fail" }))) };
             (target, values) = backup;
         }
-        values.insert("id".to_owned(), format!("{}-{}", id.op.client, id.op.seq).into());
+        request::add_identity(&mut values, id.op, &self.config);
         let disruptions = self.disruptions();
         let operation = Operation {
             id,

@@ -3,10 +3,11 @@
 use regex_lite::Regex;
 use serde_json::{Map, Value};
 use shaketable_guest::Command;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::id::{NodeId, OpId};
 
 use crate::programs::machine::config::Config;
 use crate::programs::spec::operations::text::{Place, Text};
+use crate::programs::spec::operations::workloads::{CLIENT_NUMBER, REQUEST_NUMBER};
 use crate::programs::spec::operations::{Parts, Step, Transport};
 use crate::programs::spec::template::CommandLine;
 
@@ -32,6 +33,22 @@ pub(super) fn values(operation: &Value) -> Values {
         _ => {}
     }
     values
+}
+
+/// Adds the placeholders that identify an operation. A port or a list of the same name stays.
+pub(super) fn add_identity(values: &mut Values, OpId { client, seq }: OpId, config: &Config) {
+    values.insert("id".to_owned(), format!("{client}-{seq}").into());
+    for (name, number) in [(CLIENT_NUMBER, client.index() as u64 + 1), (REQUEST_NUMBER, seq.into())] {
+        if config.program.placeholder(name, 0, config.nodes, false).is_none() {
+            values.insert(name.to_owned(), number.into());
+        }
+    }
+}
+
+/// Pads a number with leading zeros, so that selectors and the parsing of results still work.
+fn padded(value: &Value, size: Option<usize>) -> Value {
+    let Some((digits, size)) = value.as_u64().map(|number| number.to_string()).zip(size) else { return value.clone() };
+    ("0".repeat(size.saturating_sub(digits.len())) + &digits).into()
 }
 
 fn join(parts: &Parts, transaction: &Value, lookup: &dyn Fn(&str) -> Value) -> Result<String, String> {
@@ -84,6 +101,7 @@ pub(super) fn build(
     let machine = if matches!(step.transport, Transport::Command { is_on_node: true, .. }) { node } else { client };
     let known = |name: &str| match values.get(name) {
         _ if name == "node" => config.name(node).into(),
+        Some(value) if ["value", "old", "new"].contains(&name) => padded(value, config.value_size),
         Some(value) => value.clone(),
         None => config.program.placeholder(name, machine.index(), config.nodes, false).into(),
     };

@@ -72,7 +72,11 @@ pub(in crate::programs) enum Expected {
 }
 
 /// The placeholders of all operations.
-pub(in crate::programs) const COMMON: [&str; 2] = ["node", "id"];
+pub(in crate::programs) const COMMON: [&str; 4] = ["node", "id", CLIENT_NUMBER, REQUEST_NUMBER];
+
+/// The two parts of `{id}`. Each counts from 1.
+pub(in crate::programs) const CLIENT_NUMBER: &str = "client-number";
+pub(in crate::programs) const REQUEST_NUMBER: &str = "request-number";
 
 pub(in crate::programs) const BACKUP: &str = "backup";
 pub(in crate::programs) const RESTORE: &str = "restore";
@@ -226,6 +230,11 @@ pub(in crate::programs) static WORKLOADS: [WorkloadType; 12] = [
 ];
 
 impl WorkloadType {
+    /// Returns whether a server only stores and compares the values, so that they can be padded.
+    pub(in crate::programs) fn has_opaque_values(&self) -> bool {
+        ["set", "register", "kv", "list", "queue", "consensus"].contains(&self.name)
+    }
+
     pub(in crate::programs) fn operation(&self, name: &str) -> Option<&'static OperationType> {
         self.operations.iter().find(|operation| operation.name == name)
     }

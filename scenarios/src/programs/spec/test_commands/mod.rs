@@ -147,6 +147,11 @@ pub(in crate::programs) struct Tests {
 }
 
 impl Program {
+    /// Returns the commands of `[program.test]`, whether they replace the clients or follow them.
+    pub(in crate::programs) fn test_commands(&self) -> Option<&Tests> {
+        self.tests.as_ref().or(self.after_clients.as_ref())
+    }
+
     pub(in crate::programs) fn has_project_as_on_host(&self) -> bool {
         self.has_suite_with(Feature::ProjectAsOnHost)
     }

@@ -52,6 +52,6 @@ pub(in crate::programs) fn pin_template(program: &Program, args: &mut Args, seed
 
 /// Declares the property of each command, so that reports list those that never ran.
 pub(super) fn declarations(program: &Program) -> impl Iterator<Item = Action> {
-    let commands = program.tests.iter().flat_map(|tests| &tests.commands);
+    let commands = program.test_commands().into_iter().flat_map(|tests| &tests.commands);
     commands.map(|command| Action::Property(command.property(PropertyState::Declared)))
 }

@@ -58,6 +58,8 @@ pub(super) struct Builder<'a> {
     pub(super) burst: Option<Span>,
     /// A node whose group must track its readings of the clock.
     pub(super) clock_reader: Option<String>,
+    /// The size to which the run pads its values.
+    pub(super) value_size: Option<u64>,
     pub(super) faults: Vec<PlannedFault>,
     pub(super) rng: &'a mut Stream,
 }
@@ -101,6 +103,7 @@ impl<'a> Builder<'a> {
             longest_outage: window,
             burst: None,
             clock_reader: None,
+            value_size: None,
             faults: Vec::new(),
             rng,
         }

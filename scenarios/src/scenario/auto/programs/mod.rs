@@ -4,7 +4,8 @@
 //! depends on.
 //!
 //! - An *episode* is a few related faults. `episodes` has those that any program can meet, and
-//!   `applications` those between services. `audits` expose the damage that they have done.
+//!   `applications` those between services. `consensus` changes members and the size of values.
+//!   `audits` expose the damage that they have done.
 //! - `patterns` has the known ways to fail, which a hunt tries first.
 //! - `shapes` arranges a random run: episodes in sequence or overlapping, or one pattern. `clocks`
 //!   and `preemption` add their faults to some runs.
@@ -17,6 +18,7 @@ mod audits;
 mod branches;
 mod builder;
 mod clocks;
+mod consensus;
 mod episodes;
 mod failover;
 mod packs;
@@ -107,6 +109,7 @@ impl Scenario {
     pub(in crate::scenario) fn with_dense_faults(&self, seed: Seed) -> Scenario {
         let rng = &mut seed.stream("dense faults");
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..self.clone() };
+        run.check_online();
         if (self.states_faults() && seed.0 % STATED_INTERVAL == 2) || self.race().is_some() {
             return run;
         }
@@ -116,6 +119,8 @@ impl Scenario {
         }
         let mut builder = Builder::new(self, &run.config, rng);
         builder.fill(seed);
+        builder.sample_value_size(seed);
+        builder.value_size.into_iter().for_each(|size| run.pad_values(size));
         builder.clock_reader.iter().for_each(|node| run.track_clock_readings(node));
         let (window, faults) = builder.finish();
         run.move_heal(window);
@@ -133,8 +138,21 @@ impl Scenario {
         // Operator commands start work that can fail too, such as a compaction.
         run.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
         run.plan.states = false;
+        run.check_online();
         run.config = self.runtime.with_synced_startup(&run.config).unwrap_or(run.config);
         run
+    }
+
+    /// Ends the run at its first wrong response, because the rest would cost seconds and explain
+    /// nothing. Levels, models and the workloads with checks of their own need the whole history.
+    fn check_online(&mut self) {
+        let is_stated =
+            ["at-once", "level", "model", "isolation"].iter().any(|key| self.freedom.states(&format!("check.{key}")));
+        self.plan.check.at_once |= self.runtime.ends_at_wrong_response()
+            && self.runtime.driver() == Driver::Clients
+            && self.plan.check.linearizable
+            && !self.workload.reads_answers()
+            && !is_stated;
     }
 
     /// Only services are meant for an orchestrator. Clients may resolve a name only once.
@@ -154,6 +172,10 @@ impl Scenario {
         // The fault model of programs has no permanent faults. A pattern knows which they survive.
         let is_loss = |fault: &mut PlannedFault| fault.permanent && fault.kind.name == "crash";
         let losses: Vec<PlannedFault> = faults.extract_if(.., is_loss).collect();
+        if !losses.is_empty() {
+            // An operator's command may remove members, and the fault model would not know.
+            self.plan.faults.retain(|fault| fault.kind.name != OPERATOR_COMMAND);
+        }
         self.add_tolerated(faults);
         self.plan.faults.extend(losses);
         self.plan.faults.compact_sort_by_key(earliest);

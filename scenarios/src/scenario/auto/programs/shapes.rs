@@ -68,7 +68,8 @@ impl Builder<'_> {
         // Seeds of earlier execution models, which have no LAN, keep their episodes.
         let on_lan = u32::from(self.scenario.runtime.lan_delay().is_some());
         // The weights are for a cluster, for an application, and as a family.
-        let table: [(&str, [u32; 3], Episode<Self>); 22] = [
+        let changes = u32::from(self.may_change_members());
+        let table: [(&str, [u32; 3], Episode<Self>); 23] = [
             ("failovers", [4, 0, 0], Self::failover),
             ("failovers", [3, 0, 1], Self::catch_up),
             ("failovers", [0, 0, 4], Self::quick_failover),
@@ -91,6 +92,7 @@ impl Builder<'_> {
             ("triggers", [5, 1, 5], Self::at_crash_point),
             ("triggers", [5, 1, 1], Self::at_milestone),
             ("triggers", [0, 6, 1], Self::at_packet),
+            ("commands", [10 * changes, 0, 8 * changes], Self::membership_change),
         ];
         let column = if shape == Shape::Overlapping { 2 } else { usize::from(self.is_application) };
         let enabled =

@@ -4,6 +4,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::fmt;
+
 use crate::id::{ClientId, NodeId};
 use crate::time::{Instant, Span};
 use crate::wait::Waiter;
@@ -19,6 +21,18 @@ pub(in crate::world) enum Party {
     Node(NodeId),
     /// A membership change, until it completes a step.
     Change,
+}
+
+impl fmt::Display for Party {
+    /// Writes what ends the wait.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Party::Class { is_read } => write!(f, "a {} to succeed", if *is_read { "read" } else { "write" }),
+            Party::Client(client) => write!(f, "an operation of {client} to succeed"),
+            Party::Node(node) => write!(f, "{node} to recover"),
+            Party::Change => f.write_str("a membership change"),
+        }
+    }
 }
 
 /// The waits since the heal.

@@ -30,14 +30,20 @@ pub(super) const STALLS: [Span; 3] = [Span::millis(600), Span::millis(1_800), Sp
 
 impl Builder<'_> {
     /// Postpones the heal, unless the scenario rules out long faults.
-    pub(super) fn make_room(&mut self, until: Span) {
+    pub(in crate::scenario::auto::programs) fn make_room(&mut self, until: Span) {
         if self.enables(OUTAGES) {
             self.extend_window(until);
         }
     }
 
     /// Adds a fault, and postpones the heal for it if possible. Returns when it ends.
-    pub(super) fn inject(&mut self, choices: &[Choice], node: &str, start: Span, lasting: Span) -> Span {
+    pub(in crate::scenario::auto::programs) fn inject(
+        &mut self,
+        choices: &[Choice],
+        node: &str,
+        start: Span,
+        lasting: Span,
+    ) -> Span {
         self.make_room(start + lasting + self.unit);
         start + self.timed(choices, node, start, lasting)
     }

@@ -123,8 +123,8 @@ impl Scenario {
             start = end + builder.recovery_time(trial);
         }
 
+        builder.value_size.into_iter().for_each(|size| run.pad_values(size));
         builder.clock_reader.iter().for_each(|node| run.track_clock_readings(node));
-        let stated = run.plan.faults.len();
         // Short patterns need none of the window after their recovery.
         let needed = self.nearest_window(start + builder.unit);
         run.move_heal(if first.is_packable() { builder.window.min(needed) } else { builder.window });
@@ -137,7 +137,7 @@ impl Scenario {
                 clients.mix.set("reads", Value::Count(weight.div_ceil(10)));
             }
         }
-        (run.plan.faults.len() > stated).then_some(PatternRun { scenario: run, periods })
+        run.states_faults().then_some(PatternRun { scenario: run, periods })
     }
 }
 

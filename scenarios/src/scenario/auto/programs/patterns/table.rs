@@ -10,6 +10,7 @@ use super::conditions::AddFaults;
 use super::targets::Targets::{self, *};
 use super::{conditions, faults, short};
 use crate::scenario::auto::programs::builder::Builder;
+use crate::scenario::auto::programs::consensus;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Class {
@@ -104,6 +105,8 @@ const SHORT: &[Action] = &[
 const WHOLE: &[Action] = &[
     row("restarts", Dependencies, PERIODIC, faults::restarts),
     row("permanent loss", Expendable, FAILOVERS, faults::permanent_loss),
+    row("large snapshot", Cluster, FAILOVERS, consensus::large_snapshot),
+    row("replaced leader", Cluster, FAILOVERS, consensus::replaced_leader),
     row("preemption", System, PERIODIC, faults::preemption),
 ];
 

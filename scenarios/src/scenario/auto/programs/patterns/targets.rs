@@ -5,6 +5,7 @@ use shaketable_sim::param::Value;
 use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::EXPENDABLE;
+use crate::programs::keys::search::test_key;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 
@@ -144,6 +145,7 @@ impl Scenario {
         // may expect every node after the heal.
         let replaces_leader = groups.iter().any(Group::is_cluster)
             && self.runtime.driver() == Driver::Clients
+            && test_key(&self.config, "after").is_none()
             && self.fault_model().leaders
             && self.failover_time().is_some();
         Vec::from_iter(replaces_leader.then(|| "leader".to_owned()))

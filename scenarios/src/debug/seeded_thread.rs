@@ -1,0 +1,46 @@
+//! Moves each run to a thread with seeded entropy, together with its debugging aids.
+
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::mpsc;
+
+use shaketable_sim::rng::Seed;
+use shaketable_sim::trace::TextSink;
+
+use super::{breakpoint, logs, panics};
+use crate::guard;
+
+/// The number of trace lines by which a run may be ahead of their reader.
+const BUFFERED_LINES: usize = 256;
+
+/// What a thread has asked for, and what its runs have left for it.
+struct Aids(panics::State, bool, Option<u64>);
+
+impl Aids {
+    fn take() -> Aids {
+        Aids(panics::take_state(), logs::take_request(), breakpoint::EVENT.take())
+    }
+
+    fn install(self) {
+        panics::set_state(self.0);
+        logs::WANTED.set(self.1);
+        breakpoint::EVENT.set(self.2);
+    }
+}
+
+/// The sink stays on the calling thread, so that its hash tables do not change those of the run.
+pub(super) fn isolate(seed: Seed, trace: Option<TextSink<'_>>, work: &mut dyn FnMut(Option<TextSink<'_>>)) {
+    let (sender, lines) = mpsc::sync_channel::<String>(BUFFERED_LINES);
+    let (aids, is_traced) = (Aids::take(), trace.is_some());
+    let run = move || {
+        aids.install();
+        // The reader is gone only if it has panicked.
+        let mut forward = |line: &str| drop(sender.send(line.to_owned()));
+        let result = panic::catch_unwind(AssertUnwindSafe(|| work(is_traced.then_some(&mut forward))));
+        (result, Aids::take())
+    };
+    let read = move || trace.into_iter().for_each(|sink| lines.iter().for_each(|line| sink(&line)));
+    let (result, aids) = shaketable_entropy::run_seeded(seed, guard::STACK, run, read)
+        .unwrap_or_else(|error| guard::cannot_start_thread(&error));
+    aids.install();
+    result.unwrap_or_else(|payload| panic::resume_unwind(payload));
+}

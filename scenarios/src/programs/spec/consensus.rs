@@ -1,0 +1,41 @@
+//! Programs that form a consensus group: the checks of their logs, and their membership changes.
+
+use regex_lite::Regex;
+use shaketable_sim::protocol::internal::{ConsensusChecks, Enforcement};
+
+use super::program::Program;
+
+/// The log pattern with a node's applied index, and the name of its capture.
+pub(in crate::programs) const APPLIED: (&str, &str) = ("applied", "index");
+
+/// The placeholder for the node that a command adds or removes.
+pub(in crate::programs) const MEMBER: &str = "member";
+
+/// A server may run several groups, in which case neither observation is a defect.
+const REMEDY: &str = "if the nodes form one consensus group, write `consensus = true` in [program]";
+
+pub(in crate::programs) fn has_capture(pattern: &Regex, name: &str) -> bool {
+    pattern.capture_names().any(|capture| capture == Some(name))
+}
+
+impl Program {
+    /// Returns the patterns with this name, of all groups that have nodes.
+    pub(in crate::programs) fn patterns_named(&self, wanted: &str) -> impl Iterator<Item = &Regex> {
+        let patterns = self.groups.iter().filter(|group| group.nodes > 0).flat_map(|group| &group.software.patterns);
+        patterns.filter(move |(name, _)| *name == wanted).map(|(_, pattern)| pattern)
+    }
+
+    /// Returns the checks for which the log patterns provide the facts.
+    pub(in crate::programs) fn consensus_checks(&self) -> ConsensusChecks {
+        let enforcement = |is_observable| match (is_observable, self.is_consensus) {
+            (false, _) | (_, Some(false)) => Enforcement::Ignored,
+            (true, None) => Enforcement::Reviewed(REMEDY),
+            (true, Some(true)) => Enforcement::Enforced,
+        };
+        let has = |name| self.patterns_named(name).next().is_some();
+        ConsensusChecks {
+            one_leader: enforcement(self.patterns_named("leader").any(|pattern| has_capture(pattern, "epoch"))),
+            rejoin: enforcement(has("candidate") && has("follower")),
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! The faults and the load that only a consensus group gets: membership changes and large values.
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::rng::{Delay, Seed};
+use shaketable_sim::time::Span;
+
+use super::builder::{Builder, STOPS};
+use crate::programs::keys::operations::set_value_size;
+use crate::scenario::Scenario;
+use crate::scenario::auto::disruption::fault;
+use crate::scenario::auto::sample::{log_uniform, percent, scale};
+
+/// One in this many random runs has large values.
+const LARGE_VALUE_INTERVAL: u64 = 6;
+
+/// The smallest size of a large value.
+const MIN_SIZE: u64 = 512;
+
+/// The bytes that all clients together may write in a second. Each packet costs CPU time.
+const BYTES_PER_SECOND: u64 = 4 << 20;
+
+/// The time in which a server with frequent snapshots compacts its log.
+const ABSENCE: Span = Span::secs(6);
+
+impl Scenario {
+    fn largest_value(&self) -> Option<u64> {
+        self.runtime.largest_value(&self.setting(None, Seed(0)))
+    }
+
+    /// Pads the values of a run, and slows its clients down if they would write too much.
+    pub(super) fn pad_values(&mut self, size: u64) {
+        set_value_size(&mut self.config, size);
+        let clients = &mut self.plan.clients;
+        let shortest = Span::millis(size * clients.count as u64 * 1_000 / BYTES_PER_SECOND);
+        if clients.pause.longest() < shortest {
+            clients.pause = Delay::Fixed(shortest);
+        }
+    }
+}
+
+impl Builder<'_> {
+    pub(super) fn sample_value_size(&mut self, seed: Seed) {
+        if seed.0 % LARGE_VALUE_INTERVAL == LARGE_VALUE_INTERVAL - 1 && self.value_size.is_none() {
+            self.value_size = self.scenario.largest_value().map(|largest| log_uniform(self.rng, MIN_SIZE, largest));
+        }
+    }
+
+    /// Returns whether a member can be removed, and leave a cluster that still replicates.
+    pub(super) fn may_change_members(&self) -> bool {
+        self.model.commands.contains(&"reconfigure") && self.scenario.plan.nodes >= 3 && self.enables("commands")
+    }
+
+    /// Requests all nodes but one as the members, and later all of them. Returns when it does so.
+    fn remove_and_add(&mut self, node: &str, start: Span, absence: Span) -> Span {
+        // The second request must precede the heal, or `after` would miss a node.
+        let back = (start + absence).min(scale(self.window, 95));
+        if start < back {
+            let first = NodeId::at(0).to_string();
+            let request = |members: &str| fault("reconfigure", &[("node", &first), ("members", members)]);
+            self.add([request(&format!("not({node})")).at(start), request("all").at(back)]);
+        }
+        back.max(start)
+    }
+
+    /// Removes a member and adds it again, mostly with another fault during one of the changes.
+    pub(super) fn membership_change(&mut self, start: Span) -> Span {
+        let node = if self.model.leaders && percent(self.rng, 30) { "leader".to_owned() } else { self.any_node() };
+        let absence = self.units(50, 400);
+        let back = self.remove_and_add(&node, start, absence);
+        if percent(self.rng, 75) {
+            let change = if percent(self.rng, 50) { start } else { back };
+            let at = change + if percent(self.rng, 50) { self.short_delay() } else { self.units(10, 100) };
+            let target = if percent(self.rng, 30) { node } else { self.leader_or_random().to_owned() };
+            let (disturbance, _) = self.stop_or_stall(&target);
+            self.add(disturbance.map(|disturbance| disturbance.at(at)));
+        }
+        back - start + self.unit
+    }
+}
+
+/// A follower needs a snapshot that exceeds the buffers of a socket, and returns with a high term.
+pub(super) fn large_snapshot(run: &mut Builder<'_>, _: &str, start: Span) {
+    if let Some(size) = run.scenario.largest_value() {
+        run.inject(&[(1, "isolate", &[])], "follower", start, ABSENCE);
+        run.value_size = (!run.faults.is_empty()).then_some(size);
+    }
+}
+
+/// Replaces the leader, and restarts the others meanwhile, which must remember their members.
+pub(super) fn replaced_leader(run: &mut Builder<'_>, _: &str, start: Span) {
+    if run.may_change_members() {
+        let absence = run.unit.max(Span::secs(1)).times(4);
+        run.make_room(start + absence.times(2));
+        run.remove_and_add(if run.model.leaders { "leader" } else { "random" }, start, absence);
+        run.timed(STOPS, "all", start + scale(absence, 50), Span::millis(100));
+    }
+}

@@ -1,0 +1,87 @@
+//! The checks of the roles, epochs and applied indexes that programs log.
+
+use super::project::{Project, assert_has};
+use crate::common::{file, folder};
+
+const GROUP: &str = r#"
+protocol = "program"
+nodes = 3
+duration = "5s"
+seeds = "0..1"
+
+[program]
+command = "sh server.sh {name}"
+KEY
+
+[program.log]
+leader = '^leader in (?<epoch>\d+)'
+follower = '^follower'
+candidate = '^candidate'
+applied = '^applied (?<index>\d+)'
+
+[[fault]]
+kill = { node = "n3", at = "1s", for = "1s" }
+"#;
+
+/// Each node applies 7 entries, and n1 leads. After its restart, n3 does `RESTARTED` instead.
+const SERVER: &str = r#"
+if [ -e /data/old ]; then RESTARTED; exec sleep 9999; fi
+: >/data/old
+[ $1 = n1 ] && echo leader in 5
+echo applied 7
+exec sleep 9999
+"#;
+
+const ENFORCED: &str = "consensus = true";
+
+#[track_caller]
+fn run(name: &str, restarted: &str, key: &str, code: i32) -> String {
+    let project = Project(folder(&format!("consensus-{name}")));
+    file(&project.0, "server.sh", &SERVER.replace("RESTARTED", restarted));
+    project.run(&GROUP.replace("KEY", key), code)
+}
+
+#[test]
+fn two_leaders_of_one_epoch_are_a_violation_or_to_review() {
+    // The role is over before the machine's slice is, and a higher epoch has been logged before.
+    let rival = "echo leader in 6; echo leader in 5; echo follower; echo applied 7";
+    let report = run("leaders", rival, ENFORCED, 1);
+    assert_has(&report, &["invariant/election-safety", "n3 is leader of epoch 5, but n1"]);
+    assert_has(&run("leaders", rival, "", 0), &["to review two nodes", "`consensus = true` in [program]"]);
+    assert!(!run("leaders", rival, "consensus = false", 0).contains("to review"));
+    assert!(!run("leaders", "echo leader in 6; echo applied 7", ENFORCED, 0).contains("to review"));
+}
+
+#[test]
+fn a_member_must_end_its_campaign() {
+    let stuck = "echo applied 7; echo candidate";
+    assert_has(&run("rejoin", stuck, ENFORCED, 1), &["liveness/rejoin", "n3 has been a candidate since 2"]);
+    assert_has(&run("rejoin", stuck, "", 0), &["to review a node has remained a candidate"]);
+    run("rejoin", &format!("{stuck}; sleep 60; echo follower"), ENFORCED, 0);
+}
+
+#[test]
+fn a_member_must_catch_up() {
+    let report = run("catch-up", "echo applied 3", ENFORCED, 1);
+    assert_has(&report, &["liveness/catch-up", "n3 has logged the applied index 3, but 7"]);
+    run("catch-up", "echo applied 3", "", 0);
+    run("catch-up", "echo applied 3; sleep 60; echo applied 7", ENFORCED, 0);
+}
+
+#[test]
+fn a_check_without_its_pattern_is_not_shown_as_held() {
+    let project = Project(folder("consensus-patterns"));
+    file(&project.0, "server.sh", &SERVER.replace("RESTARTED", "echo leader in 5"));
+    let group = GROUP.replace("KEY", ENFORCED);
+    let without = |names: &[&str]| {
+        let lines = group.lines().filter(|line| !names.iter().any(|name| line.starts_with(name)));
+        lines.collect::<Vec<_>>().join("\n")
+    };
+    let report = project.run(&without(&["applied", "candidate"]).replace(r" in (?<epoch>\d+)", ""), 0);
+    assert_has(&report, &["not tested one leader for each epoch", "remains a candidate", "every member catches up"]);
+    assert_has(&project.run(&without(&["leader"]), 2), &["needs the log pattern `leader`"]);
+    assert_has(&project.run(&without(&["follower"]), 2), &["without the log pattern `follower`"]);
+    assert_has(&project.run(&group.replace("?<index>", ""), 2), &["captures no index"]);
+    let misspelled = group.replace("^applied", "^aplied").replace("^leader in", "^leader in|^never");
+    assert_has(&project.run(&misspelled, 3), &["matched no log line"]);
+}

@@ -1,0 +1,44 @@
+//! Limits the cost of a long outage, and reports the progress of a run that waits for its end.
+
+use crate::id::ClientId;
+use crate::time::{Instant, Span};
+use crate::world::Core;
+
+/// A client that has not been served for this long pauses for a sixteenth of the further time, up
+/// to the maximum. Each failing request costs CPU time, and shows nothing new.
+const BACKOFF_AFTER: Span = Span::secs(5);
+const MAX_BACKOFF: Span = Span::secs(2);
+
+impl Core<'_> {
+    /// Returns the earliest time of a client's next request. No pause outlasts the faults, or falls
+    /// within the stated time for recovery.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn end_of_backoff(&self, client: ClientId, free: Instant) -> Instant {
+        let (Some(hosting), Some(heal)) = (self.hosting().filter(|hosting| hosting.backs_off), self.plan.heal) else {
+            return free;
+        };
+        let own = self.clients[client.index()].unserved_since.map(|since| since + BACKOFF_AFTER);
+        let pause = |since: Instant| Span::nanos(free.since(since.min(free)).as_nanos() / 16).min(MAX_BACKOFF);
+        if free < heal.at {
+            return own.map_or(free, |since| (free + pause(since)).min(heal.at));
+        }
+        // The wait that prolongs the run may be that of a node, or of only the reads.
+        let longest = self.oldest_wait().filter(|_| hosting.backs_off_for_all).map(|(since, _)| since);
+        own.into_iter().chain(longest).min().map_or(free, |since| free + pause(since.max(heal.at + heal.within)))
+    }
+
+    /// Lets the programs show that the run is waiting for a recovery.
+    pub(in crate::world) fn report_overtime(&self) {
+        let Some(healed) = self.healed.as_ref().filter(|_| self.hosted.is_some() && self.recovery.is_extended) else {
+            return;
+        };
+        let describe = || {
+            let (waited, bound) = (Span::millis(self.now.since(healed.at).as_nanos() / 1_000_000), self.recovery.bound);
+            let subject = self.oldest_wait().map_or("the final checks".to_owned(), |(_, party)| party.to_string());
+            let (seed, subject) = (self.run_seed.0, self.with_node_names(&subject));
+            format!("seed {seed} is waiting for {subject}, {waited} after the heal; the recovery bound is {bound}")
+        };
+        self.nodes().fault_handler().into_iter().for_each(|handler| handler.on_overtime(&describe));
+    }
+}
