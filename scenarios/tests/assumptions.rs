@@ -156,3 +156,21 @@ fn an_open_loop_uses_every_client_and_node_and_its_earlier_cases_replay() {
     let earlier = shaketable(&["regress", "run", "scenarios/tests/stored/open-loop.case"]);
     assert!(earlier.stdout.contains("still fails") && earlier.stdout.contains(" exactly"), "{}", earlier.stdout);
 }
+
+#[test]
+fn a_permanent_crash_counts_against_the_limit_on_lost_disks() {
+    let scenario = r#"
+        protocol = "mapreduce"
+        nodes = 9
+        seeds = "0..3"
+        mapreduce.copies = 2
+        fault = [
+            { wipe = { node = "n4", at = "3s", for = "100ms" } },
+            { crash = { node = "n5", at = "3s", permanent = true, max-down = "any" } },
+        ]
+        [heal]
+    "#;
+    let result = result("lost-and-down", scenario);
+    assert_eq!(result["outcomes"]["violated"], 0, "{result}");
+    assert!(result.to_string().contains("including those of nodes that stay down"), "{result}");
+}

@@ -2,6 +2,7 @@
 
 use super::Excuse;
 use crate::check::invariant::Excess;
+use crate::faults::Impact;
 use crate::id::NodeId;
 use crate::run::Violation;
 use crate::time::Instant;
@@ -64,6 +65,13 @@ impl Core<'_> {
         self.evidence.losses.iter().filter(move |loss| loss.node == node).map(|loss| loss.fault).chain(unread)
     }
 
+    fn stays_down(&self, node: NodeId) -> bool {
+        self.injector.in_force().any(|(_, fault, impact)| {
+            fault.permanent
+                && matches!(impact, Impact::Crash { nodes, .. } | Impact::Pause { nodes } if nodes.contains(&node))
+        })
+    }
+
     /// No fault model includes silent loss. Detectable loss exceeds a declared model if it affects
     /// more nodes than the model allows.
     pub(super) fn disk_excuse(&self, violation: &Violation) -> Option<Excuse> {
@@ -81,7 +89,10 @@ impl Core<'_> {
             let set = replaceable.as_ref().filter(|set| set.members.contains(&node));
             set.map_or(0, |set| set.members.len().saturating_sub(set.quorum)).max(of_model)
         };
-        let (mut within, mut beyond) = (Vec::new(), Vec::new());
+        // The copies on a node that stays down are as unavailable as lost ones.
+        let stays_down = |node: &NodeId| violation.check == "liveness" && self.stays_down(*node);
+        let mut within = Vec::from_iter(replaceable.iter().flat_map(|set| &set.members).copied().filter(stays_down));
+        let (is_reduced, mut beyond) = (!within.is_empty(), Vec::new());
         for loss in losses().filter(|loss| !loss.is_silent() && loss.cause != LossCause::Wiped(0)) {
             if within.contains(&loss.node) || self.is_tolerated(Excess::LostDisk(loss.node), violation) {
                 continue;
@@ -89,7 +100,8 @@ impl Core<'_> {
             if within.len() < allowed(loss.node) { within.push(loss.node) } else { beyond.push(loss) }
         }
         let first = beyond.first()?;
-        let why = format!("{}; the fault model's limit on lost disks is {}", first.describe(), allowed(first.node));
+        let mut why = format!("{}; the fault model's limit on lost disks is {}", first.describe(), allowed(first.node));
+        why.extend(is_reduced.then_some(", including those of nodes that stay down"));
         Excuse::removing(why, beyond.iter().map(|loss| loss.fault))
     }
 }
