@@ -85,3 +85,20 @@ fn a_check_without_its_pattern_is_not_shown_as_held() {
     let misspelled = group.replace("^applied", "^aplied").replace("^leader in", "^leader in|^never");
     assert_has(&project.run(&misspelled, 3), &["matched no log line"]);
 }
+
+#[test]
+fn a_hunt_gives_no_advice_about_the_faults_that_it_has_generated() {
+    let project = Project(folder("consensus-generated-faults"));
+    let scenario = r#"
+        protocol = "program"
+        nodes = 3
+        duration = "5s"
+        [program]
+        command = "sh -c 'echo ready; echo leader; exec sleep 9999'"
+        log = { ready = "^ready", leader = "^leader" }
+        test.after = "true"
+    "#;
+    file(&project.0, "s.toml", scenario);
+    let report = project.expect(&["hunt", "s.toml", "--runs=16", "--from=0"], 0);
+    assert!(!report.contains("was skipped"), "{report}");
+}

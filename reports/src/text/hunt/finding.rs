@@ -65,7 +65,8 @@ impl Synopsis {
     #[doc(hidden)]
     pub fn of_verdict(verdict: &Verdict, faults: usize) -> Synopsis {
         let Verdict::Violation(violation) = verdict else { return Synopsis::default() };
-        let faults = if faults == 0 { "none".to_owned() } else { format!("{faults}, which the case lists") };
+        let faults =
+            if faults == 0 { "none".to_owned() } else { format!("{} in the case", counted(faults as u64, "fault")) };
         Synopsis {
             headline: headline(&violation.signature(), &violation.story),
             faults: vec![faults],

@@ -99,7 +99,7 @@ impl<'a> Hunt<'a> {
         lane.system.add(one.scenario.runtime.identity());
         lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());
         lane.coverage.add(&counted.coverage);
-        count_skipped_faults(&one.scenario, counted, &mut lane.coverage);
+        count_skipped_faults(&self.scenarios[one.lane], counted, &mut lane.coverage);
         let seed = run.seed.0;
         let mut met_before = None;
         if *deterministic {
