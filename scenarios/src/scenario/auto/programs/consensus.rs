@@ -1,6 +1,7 @@
 //! The faults and the load that only a consensus group gets: membership changes and large values.
 
 use shaketable_sim::id::NodeId;
+use shaketable_sim::param::Value;
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::time::Span;
 
@@ -16,8 +17,15 @@ const LARGE_VALUE_INTERVAL: u64 = 6;
 /// The smallest size of a large value.
 const MIN_SIZE: u64 = 512;
 
-/// The bytes that all clients together may write in a second. Each packet costs CPU time.
-const BYTES_PER_SECOND: u64 = 4 << 20;
+/// The bytes that all clients together may send in a second. Each packet costs CPU time, and a
+/// connection cannot carry a backlog of many megabytes within an election timeout.
+const BYTES_PER_SECOND: u64 = 512 << 10;
+
+/// The fewest keys of a run with large values, so that the state is larger than one request.
+const KEYS: u64 = 16;
+
+/// A longer run with large values would cost too much.
+const LONGEST_WINDOW: Span = Span::secs(30);
 
 /// The time in which a server with frequent snapshots compacts its log.
 const ABSENCE: Span = Span::secs(6);
@@ -35,12 +43,16 @@ impl Scenario {
         if clients.pause.longest() < shortest {
             clients.pause = Delay::Fixed(shortest);
         }
+        if let (Some(&Value::Count(keys)), false) = (clients.mix.get("keys"), self.freedom.states("clients.keys")) {
+            clients.mix.set("keys", Value::Count(keys.max(KEYS)));
+        }
     }
 }
 
 impl Builder<'_> {
     pub(super) fn sample_value_size(&mut self, seed: Seed) {
-        if seed.0 % LARGE_VALUE_INTERVAL == LARGE_VALUE_INTERVAL - 1 && self.value_size.is_none() {
+        let is_due = seed.0 % LARGE_VALUE_INTERVAL == LARGE_VALUE_INTERVAL - 1;
+        if is_due && self.value_size.is_none() && self.window <= LONGEST_WINDOW {
             self.value_size = self.scenario.largest_value().map(|largest| log_uniform(self.rng, MIN_SIZE, largest));
         }
     }
