@@ -26,12 +26,17 @@ impl Reader {
     fn missing_pattern(&self) -> Option<(&'static str, &'static str)> {
         let program = &self.program;
         let mut groups = program.groups.iter().filter(|group| group.nodes > 0).map(|group| &group.software);
+        let replicas = || program.groups.iter().filter(|group| group.nodes > 0 && group.duty == Duty::CatchUp);
+        let with_index = replicas().filter(|group| group.software.has_pattern(APPLIED.0)).count();
         if program.patterns_named("leader").next().is_none() {
             Some(("`consensus` needs the log pattern `leader`", r"write `leader = '… (?<epoch>\d+)'` in [program.log]"))
         } else if groups.any(|software| software.has_pattern("candidate") && !software.has_pattern("follower")) {
             Some(("without the log pattern `follower`, a candidate never seems to rejoin", "add it to [program.log]"))
         } else if program.patterns_named(APPLIED.0).any(|pattern| !has_capture(pattern, APPLIED.1)) {
             Some(("the log pattern `applied` captures no index", r"write `applied = '… (?<index>\d+)'`"))
+        } else if (1..replicas().count()).contains(&with_index) {
+            let help = "add it to every group of replicas, or give the others `role = \"auxiliary\"`";
+            Some(("without the log pattern `applied`, some replicas never seem to catch up", help))
         } else {
             None
         }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shaketable_guest::{Command, Error, ExitStatus, Job, Output};
+use shaketable_guest::{Error, ExitStatus, Job, Output};
 use shaketable_sim::id::{ClientId, NodeId, RequestId};
 use shaketable_sim::protocol::internal::{ProgramEvent, PropertyState, Remark, RemarkClass, Symptom};
 use shaketable_sim::rng::Seed;
@@ -137,6 +137,8 @@ pub(in crate::programs) struct Jobs {
     /// The starts of commands that the entry point has yet to install again after a fault.
     postponed: Vec<(RequestId, Start)>,
     retry_at: Option<Instant>,
+    /// The nodes that the lists in commands omit, because they are no longer members.
+    pub(super) removed: Vec<NodeId>,
 }
 
 impl Jobs {
@@ -215,18 +217,7 @@ impl Jobs {
         request: Option<RequestId>,
         io: &mut Io<'_>,
     ) {
-        self.spawn(host, config, (launch, config.command(launch.line, launch.machine)), request, io);
-    }
-
-    /// Starts a command whose placeholders have been filled.
-    pub(super) fn spawn(
-        &mut self,
-        host: &Host,
-        config: &Config,
-        (launch, mut command): (&Launch<'_>, Command),
-        request: Option<RequestId>,
-        io: &mut Io<'_>,
-    ) {
+        let mut command = config.command_without(launch.line, launch.machine, &self.removed, None);
         let (machine, id) = (launch.machine, launch.command.id.clone());
         command.args.extend_from_slice(&config.test_filter);
         if launch.command.template().is_some() {
@@ -327,7 +318,8 @@ impl Jobs {
             _ if !is_late => running.end("was killed for an `eventually_` command", None, io),
             _ if running.has_outlasted_window(io.monotonic) => running.end(OUTLASTED, None, io),
             Some(within) => {
-                let what = format!("did not end within {within} of the heal");
+                let start = if running.config.program.after_clients.is_some() { "its start" } else { "the heal" };
+                let what = format!("did not end within {within} of {start}");
                 running.note_symptom(&what, Vec::new(), io);
                 running.end(&what, Some(Ending::Failed), io);
             }

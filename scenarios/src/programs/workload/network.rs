@@ -71,7 +71,7 @@ impl Agent for NetworkAgent {
     fn on_request(&mut self, Request { id, target, mut body }: Request, io: &mut Io<'_>) {
         if self.config.program.tests.is_some() {
             self.on_timer(io);
-            self.guest.tests.on_request(&self.guest.host, &self.config, id, &body, io);
+            self.guest.start_test_command(id, &body, io);
             return self.guest.begin_suite();
         }
         if self.config.program.operations.is_some() {

@@ -86,6 +86,8 @@ impl Core<'_> {
             client.attempts_unserved = 0;
         }
         let commit = core.iter().map(|node| self.machines[node.index()].observation.commit).max();
+        // A program that restarts has logged no index yet, but the others must reach its last.
+        let commit = if self.hosted.is_some() { Some(self.coverage.commits) } else { commit };
         let nodes = || NodeId::all(self.plan.nodes);
         self.healed = Some(Healed {
             at: self.now,

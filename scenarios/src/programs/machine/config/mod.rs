@@ -27,6 +27,7 @@ use crate::programs::keys::search::{
     COMMAND_WINDOW, RACE_SCRIPT, Reseed, SUSPECT, TEMPLATE_ERROR, clock_readers, has_crash_sites, reseeds, test_key,
 };
 use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
+use crate::programs::spec::consensus::MEMBER;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Program, Software, intern};
 use crate::programs::spec::service::Condition;
@@ -196,11 +197,27 @@ impl Config {
     }
 
     pub(in crate::programs) fn command(&self, line: &CommandLine, machine: NodeId) -> Command {
-        self.command_with(line, machine, &|template| self.expand(template, machine))
+        self.command_without(line, machine, &[], None)
     }
 
-    /// Like [`command`](Config::command), with another way to fill the placeholders of the line.
-    pub(super) fn command_with(&self, line: &CommandLine, machine: NodeId, fill: &dyn Fn(&str) -> String) -> Command {
+    /// Like [`command`](Config::command), but omits these nodes from lists, and fills `{member}`.
+    pub(super) fn command_without(
+        &self,
+        line: &CommandLine,
+        machine: NodeId,
+        removed: &[NodeId],
+        member: Option<NodeId>,
+    ) -> Command {
+        let value = |word: &str| {
+            let member = member.filter(|_| word == MEMBER).map(|node| self.name(node));
+            let list = || {
+                removed
+                    .first()
+                    .and_then(|_| self.program.list(word, self.nodes, &|node| !removed.contains(&NodeId::at(node))))
+            };
+            member.or_else(list).or_else(|| self.program.placeholder(word, machine.index(), self.nodes, false))
+        };
+        let fill = |template: &str| expand(template, &value).expect("the loader has checked the placeholders");
         let own = &self.software(machine).env;
         let defaults =
             self.image_env(machine).unwrap_or_else(|| DEFAULT_ENV.map(|(name, value)| (name, value.into())).into());
@@ -220,7 +237,7 @@ impl Config {
         Command {
             program: line.executable.clone(),
             args: shlex::Shlex::new(&fill(&line.template)).skip(1).collect(),
-            env: env.map(|(name, value)| format!("{name}={}", self.expand(value, machine))).collect(),
+            env: env.map(|(name, value)| format!("{name}={}", fill(value))).collect(),
         }
     }
 

@@ -1,15 +1,17 @@
 //! A machine's part in a consensus group: what its log reports, and its membership commands.
 
+use serde_json::Value;
 use shaketable_guest::{Error, ExitStatus, Job};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ProgramEvent, Standing};
+use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::protocol::Duty;
+use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass, Standing};
 use shaketable_sim::time::Span;
 
 use super::{Cluster, Guest};
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::{Log, captured};
-use crate::programs::spec::consensus::{APPLIED, MEMBER};
-use crate::programs::spec::template::{CommandLine, expand};
+use crate::programs::spec::consensus::{APPLIED, has_capture};
+use crate::programs::spec::template::CommandLine;
 
 /// The delay before a node restarts that has exited while it joins or leaves.
 const RESTART_DELAY: Span = Span::secs(1);
@@ -17,6 +19,10 @@ const RESTART_DELAY: Span = Span::secs(1);
 impl Cluster {
     fn standing(&self, node: NodeId) -> Standing {
         self.standings.borrow().get(&node).copied().unwrap_or_default()
+    }
+
+    fn removed(&self) -> Vec<NodeId> {
+        self.standings.borrow().iter().filter(|(_, it)| **it == Standing::Removed).map(|(node, _)| *node).collect()
     }
 
     pub(super) fn change_standing(&self, node: NodeId, standing: Standing) {
@@ -31,26 +37,37 @@ impl Cluster {
 impl Guest {
     /// Handles a log line that has matched these patterns.
     pub(super) fn note_consensus_state(&mut self, line: &str, matched: &[&str], io: &mut Io<'_>) {
-        let patterns = &self.config.software(self.me).patterns;
-        let capture = |names: (&str, &str)| matched.contains(&names.0).then(|| captured(line, patterns, names))?;
+        let (program, patterns) = (&self.config.program, &self.config.software(self.me).patterns);
+        let is_consensus = program.is_consensus == Some(true);
+        let mut capture = |(name, group): (&str, &str)| {
+            let is_captured = |(known, pattern): &(&str, _)| *known == name && has_capture(pattern, group);
+            let number = (matched.contains(&name) && patterns.iter().any(is_captured))
+                .then(|| captured(line, patterns, (name, group)))?;
+            if number.is_none() && is_consensus {
+                let reason = format!("the lines in which the log pattern `{name}` captured no decimal number");
+                let remark =
+                    Remark::new(RemarkClass::Gap, "invalid-capture", &reason, &format!(r"write `(?<{group}>\d+)`"));
+                io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
+            }
+            number
+        };
         let (epoch, applied) = (capture(("leader", "epoch")), capture(APPLIED));
         io.actions.extend(epoch.map(|epoch| Action::Program(ProgramEvent::Elected(self.me, epoch))));
-        if let Some(index) = applied.filter(|_| self.config.program.is_consensus == Some(true)) {
+        let is_replica = || program.group_of(self.me.index(), self.config.nodes).duty == Duty::CatchUp;
+        if let Some(index) = applied.filter(|_| is_consensus && self.me.index() < self.config.nodes && is_replica()) {
             self.log.note_applied(index);
         }
     }
 
     /// Returns a command whose lists have only the present members, and whose `{member}` is filled.
     pub(super) fn for_members(&self, line: &CommandLine, member: Option<NodeId>) -> shaketable_guest::Command {
-        let (program, nodes) = (&self.config.program, self.config.nodes);
-        let is_member = |node| self.cluster.standing(NodeId::at(node)) != Standing::Removed;
-        let value = |word: &str| {
-            let member = member.filter(|_| word == MEMBER).map(|node| self.config.name(node));
-            let list = || program.list(word, nodes, &is_member);
-            member.or_else(list).or_else(|| program.placeholder(word, self.me.index(), nodes, false))
-        };
-        let fill = |template: &str| expand(template, &value).expect("the loader has checked the placeholders");
-        self.config.command_with(line, self.me, &fill)
+        self.config.command_without(line, self.me, &self.cluster.removed(), member)
+    }
+
+    /// Starts a test command, whose lists have only the present members.
+    pub(in crate::programs) fn start_test_command(&mut self, id: RequestId, start: &Value, io: &mut Io<'_>) {
+        self.tests.removed = self.cluster.removed();
+        self.tests.on_request(&self.host, &self.config, id, start, io);
     }
 
     /// Returns the command of a node that has been added again, if it has one of its own.
@@ -98,7 +115,7 @@ impl Guest {
     pub(super) fn start_after(&mut self, io: &mut Io<'_>) {
         let program = std::sync::Arc::clone(&self.config.program);
         let launch = program.after_clients.as_ref().expect("the scenario has the command").commands[0].launch(0);
-        let command = self.for_members(launch.line, None);
-        self.tests.spawn(&self.host, &self.config, (&launch, command), None, io);
+        self.tests.removed = self.cluster.removed();
+        self.tests.start(&self.host, &self.config, &launch, None, io);
     }
 }

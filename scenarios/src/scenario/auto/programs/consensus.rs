@@ -1,4 +1,5 @@
-//! The faults and the load that only a consensus group gets: membership changes and large values.
+//! The faults and the load that only a consensus group gets: membership changes, late members and
+//! large values.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Value;
@@ -43,7 +44,9 @@ impl Scenario {
         if clients.pause.longest() < shortest {
             clients.pause = Delay::Fixed(shortest);
         }
-        if let (Some(&Value::Count(keys)), false) = (clients.mix.get("keys"), self.freedom.states("clients.keys")) {
+        // With one key, the templates need not send it.
+        if let (Some(&Value::Count(keys @ 2..)), false) = (clients.mix.get("keys"), self.freedom.states("clients.keys"))
+        {
             clients.mix.set("keys", Value::Count(keys.max(KEYS)));
         }
     }
@@ -105,5 +108,16 @@ pub(super) fn replaced_leader(run: &mut Builder<'_>, _: &str, start: Span) {
         run.make_room(start + absence.times(2));
         run.remove_and_add(if run.model.leaders { "leader" } else { "random" }, start, absence);
         run.timed(STOPS, "all", start + scale(absence, 50), Span::millis(100));
+    }
+}
+
+/// A node is absent from the first write until after a failover, so that a leader which has never
+/// heard from it must fill its empty log.
+pub(super) fn late_member(run: &mut Builder<'_>, _: &str, start: Span) {
+    if let Some(last) = run.scenario.exposed_nodes("isolate").pop().filter(|_| run.scenario.elects_among_three()) {
+        let failover = start + run.unit;
+        // A node that is down from the start would keep the clients waiting for its readiness.
+        run.inject(&[(1, "isolate", &[])], &last.to_string(), Span::ZERO, failover + run.unit.times(3));
+        run.inject(&[(1, "kill", &[])], "leader", failover, Span::millis(100));
     }
 }

@@ -106,6 +106,7 @@ const WHOLE: &[Action] = &[
     row("restarts", Dependencies, PERIODIC, faults::restarts),
     row("permanent loss", Expendable, FAILOVERS, faults::permanent_loss),
     row("large snapshot", Cluster, FAILOVERS, consensus::large_snapshot),
+    row("late member", Cluster, FAILOVERS, consensus::late_member),
     row("replaced leader", Cluster, FAILOVERS, consensus::replaced_leader),
     row("preemption", System, PERIODIC, faults::preemption),
 ];
