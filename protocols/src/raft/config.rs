@@ -1,7 +1,7 @@
 //! The parameters in a scenario's `[raft]` table, and the configuration made from them.
 
 use shaketable_sim::id::NodeId;
-use shaketable_sim::param::{Args, Param, ParamError, Value};
+use shaketable_sim::param::{Args, DefaultValue, Param, ParamError, Shape, Value};
 use shaketable_sim::time::{Ppm, Span};
 
 use super::members::Change;
@@ -9,7 +9,7 @@ use super::rules::{Paper, Rules};
 use crate::shared::compaction::SnapshotEvery;
 use crate::shared::params::{CHUNK, CLOCK_BOUND, election_errors, optional_count, written_count};
 
-/// `[raft]`.
+/// `[raft]`. Other protocols select some by their index, so new ones come last.
 pub static PARAMS: &[Param] = &[
     Param::spans(
         "election-timeout",
@@ -79,6 +79,13 @@ pub static PARAMS: &[Param] = &[
         "number of applied entries after which a server takes a snapshot and compacts its log (if unset, every 1000 or more, after the first minute of a run)",
     ),
     CHUNK,
+    Param {
+        name: "tick",
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "the period of each server's logical clock, as in etcd: election timers, heartbeats and the leader's lease \
+              count its ticks, and a higher term restarts the election timer (if unset, timers are continuous)",
+    },
 ];
 
 /// How a server is set up.
@@ -89,6 +96,8 @@ pub static PARAMS: &[Param] = &[
 pub struct Config {
     pub(super) election_timeout: (Span, Span),
     pub(super) heartbeat: Span,
+    /// The election timeouts and the heartbeat are multiples of it.
+    pub(super) tick: Option<Span>,
     pub(super) elections: Elections,
     pub(super) read: Read,
     pub(super) batch: usize,
@@ -141,6 +150,7 @@ impl Config {
         let config = Config {
             election_timeout: args.spans("election-timeout"),
             heartbeat: args.span("heartbeat"),
+            tick: tick(args),
             elections: match args.choice("elections") {
                 "plain" => Elections::Plain,
                 "check-quorum" => Elections::CheckQuorum,
@@ -165,8 +175,39 @@ impl Config {
         };
         let slack = "a leader skips one heartbeat after it sends entries";
         let duel = "every election would end in a split vote";
-        let errors = election_errors(config.election_timeout, config.heartbeat, duel, slack);
+        let mut errors = election_errors(config.election_timeout, config.heartbeat, duel, slack);
+        errors.extend(config.tick_error().filter(|_| errors.is_empty()).map(|error| ("tick", error)));
         if errors.is_empty() { Ok(config) } else { Err(errors) }
+    }
+
+    fn tick_error(&self) -> Option<ParamError> {
+        let (tick, (low, high)) = (self.tick?, self.election_timeout);
+        let is_multiple = |span: Span| span.as_nanos().is_multiple_of(tick.as_nanos());
+        let (message, help) = if tick < MIN_TICK {
+            (format!("a tick must last at least {MIN_TICK}"), "omit `tick` for continuous timers")
+        } else if ![low, high, self.heartbeat].into_iter().all(is_multiple) {
+            let message = format!("`heartbeat` and both ends of `election-timeout` must be multiples of {tick}");
+            (message, "etcd's defaults are a tick and a heartbeat of 100ms, and a timeout of [\"1s\", \"2s\"]")
+        } else if high < low + tick.times(2) {
+            (
+                "the election timeout has only one possible number of ticks".to_owned(),
+                "widen its range, whose upper end is excluded",
+            )
+        } else if self.shortest_timeout() < self.heartbeat.times(2) {
+            let message = format!(
+                "the shortest election timeout can end after {}, which is less than two heartbeats",
+                self.shortest_timeout()
+            );
+            (message, "shorten `tick` or `heartbeat`")
+        } else {
+            return None;
+        };
+        Some(ParamError::new(0..0, message).help(help))
+    }
+
+    /// Returns the least time that a server waits for its leader. The first tick can come at once.
+    pub(super) fn shortest_timeout(&self) -> Span {
+        self.election_timeout.0 - self.tick.unwrap_or(Span::ZERO)
     }
 
     /// Returns the members that a cluster of so many servers begins with.
@@ -183,6 +224,13 @@ impl Config {
     pub fn with_rules(self, rules: &'static dyn Rules) -> Config {
         Config { rules, ..self }
     }
+}
+
+/// The shortest tick, which is far longer than the rounding errors of timers.
+const MIN_TICK: Span = Span::nanos(super::ticks::ROUNDING.as_nanos() * 1_000);
+
+pub(super) fn tick(args: &Args) -> Option<Span> {
+    args.get("tick").map(|_| args.span("tick"))
 }
 
 /// Returns the parameters of a group on the first so many nodes, from those of a protocol that has
@@ -202,6 +250,7 @@ mod tests {
         Args::new(vec![
             ("election-timeout", Value::Spans(Span::millis(low), Span::millis(high))),
             ("heartbeat", Value::Span(Span::millis(heartbeat))),
+            ("tick", Value::Span(Span::millis(10))),
             ("elections", Value::Choice("check-quorum")),
             ("read", Value::Choice("lease")),
             ("clock-bound", Value::Odds(Ppm::percent(3))),
@@ -215,6 +264,13 @@ mod tests {
     }
 
     #[test]
+    fn timeouts_must_fit_the_tick() {
+        let is_valid = |(low, high, heartbeat)| Config::from_args(&args(low, high, heartbeat)).is_ok();
+        assert!([(30, 50, 10), (110, 300, 50)].into_iter().all(is_valid));
+        assert!(![(155, 300, 50), (150, 300, 15), (150, 160, 50), (100, 300, 50)].into_iter().any(is_valid));
+    }
+
+    #[test]
     fn every_declared_parameter_is_read() {
         let args = args(150, 300, 50);
         for param in PARAMS {
@@ -222,7 +278,7 @@ mod tests {
         }
         let config = Config::from_args(&args).unwrap();
         assert_eq!(config.election_timeout, (Span::millis(150), Span::millis(300)));
-        assert_eq!(config.heartbeat, Span::millis(50));
+        assert_eq!((config.heartbeat, config.tick), (Span::millis(50), Some(Span::millis(10))));
         assert_eq!((config.elections, config.read), (Elections::CheckQuorum, Read::Lease(Ppm::percent(3))));
         assert_eq!((config.batch, config.window), (3, 2));
         assert_eq!((config.snapshot_every, config.chunk), (SnapshotEvery(Some(5)), 7));

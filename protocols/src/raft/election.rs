@@ -6,11 +6,21 @@ use std::collections::BTreeSet;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
+use shaketable_sim::time::{Instant, Span};
 
 use super::config::Elections;
 use super::types::{Msg, Record, RequestVote, Term, Timer, Vote};
-use super::{Following, Raft, Role, milestones};
+use super::{Raft, Role, milestones};
 use crate::shared::lease;
+
+/// State of a follower.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Following {
+    /// The leader of the current term, once a message of it has arrived.
+    pub(super) leader: Option<NodeId>,
+    /// When a message of a leader last arrived, in any term.
+    pub(super) heard: Option<Instant>,
+}
 
 /// State of a candidate.
 #[derive(Clone, Debug)]
@@ -134,7 +144,7 @@ impl<S: Spec> Raft<S> {
             if self.vote != Some(from) {
                 self.cast(Some(from), ctx);
             }
-            ctx.set_timer(Timer::Election, self.timeout);
+            self.set_timer(Timer::Election, self.timeout, ctx);
         }
         Self::send_after_sync(from, Msg::Vote(Vote { term: self.term, granted }), ctx);
     }
@@ -164,7 +174,11 @@ impl<S: Spec> Raft<S> {
         self.term = seen;
         self.cast(None, ctx);
         let heard = if let Role::Follower(following) = &self.role { following.heard } else { None };
-        self.follow(Following { leader: None, heard }, ctx);
+        // As in etcd, a new term ends the lease of the old leader, unless reads rely on it.
+        self.follow(Following { leader: None, heard: heard.filter(|_| self.ticks.is_none() || self.leases()) }, ctx);
+        if self.ticks.is_some() {
+            self.set_timer(Timer::Election, self.timeout, ctx);
+        }
     }
 
     /// Becomes a follower, or the follower of another leader, and discards the state of any other
@@ -191,11 +205,21 @@ impl<S: Spec> Raft<S> {
     /// split votes rare (§5.2).
     pub(super) fn await_election(&mut self, ctx: &mut Ctx<'_, Self>) {
         self.draw_timeout(ctx);
-        ctx.set_timer(Timer::Election, self.timeout);
+        self.set_timer(Timer::Election, self.timeout, ctx);
     }
 
     fn draw_timeout(&mut self, ctx: &mut Ctx<'_, Self>) {
-        self.timeout = ctx.rng().span(self.config.election_timeout);
+        let range = self.config.election_timeout;
+        self.timeout = match self.ticks {
+            Some(ticks) => ticks.draw(range, ctx.rng()),
+            None => ctx.rng().span(range),
+        };
+    }
+
+    /// Sets a timer that counts ticks, if the server has any.
+    #[inline(always)]
+    pub(super) fn set_timer(&self, timer: Timer, after: Span, ctx: &mut Ctx<'_, Self>) {
+        ctx.set_timer(timer, self.ticks.map_or(after, |ticks| ticks.shorten(after, ctx.monotonic())));
     }
 
     /// Changes the vote, and writes term and vote to the journal.
@@ -215,9 +239,12 @@ impl<S: Spec> Raft<S> {
 
     /// Returns whether this server denies its vote while it hears of a leader. Pre-vote alone keeps
     /// out candidates that cannot win. Without it, a server that has left the cluster without
-    /// knowing would depose one leader after the other (thesis §4.2.3).
+    /// knowing would depose one leader after the other (thesis §4.2.3). With ticks, as in etcd,
+    /// check-quorum always implies it.
     fn keeps_leaders(&self) -> bool {
-        self.leases() || (self.config.elections == Elections::CheckQuorum && self.config.change.is_some())
+        self.leases()
+            || (self.config.elections == Elections::CheckQuorum && self.config.change.is_some())
+            || (self.config.elections != Elections::Plain && self.ticks.is_some())
     }
 
     /// Returns whether this server leads, or has heard of a leader within the shortest election
@@ -227,7 +254,9 @@ impl<S: Spec> Raft<S> {
         match &self.role {
             Role::Leader(_) => true,
             Role::Follower(Following { heard: Some(heard), .. }) => {
-                lease::lasts(*heard, self.config.election_timeout.0, ctx.now())
+                let (timeout, elapsed) = (self.config.election_timeout.0, ctx.now().max(*heard).since(*heard));
+                let start = Instant::nanos(ctx.monotonic().as_nanos().saturating_sub(elapsed.as_nanos()));
+                lease::lasts(*heard, self.ticks.map_or(timeout, |ticks| ticks.shorten(timeout, start)), ctx.now())
             }
             Role::Follower(_) | Role::Candidate(_) | Role::Faulty(_) => false,
         }

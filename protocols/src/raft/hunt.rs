@@ -64,5 +64,6 @@ pub(crate) fn stable_leader(args: &mut Args, plan: &mut Plan) -> bool {
     if args.choice("elections") != "pre-vote" {
         remove_disruptive_nodes(plan);
     }
-    make_heartbeats_timely(plan, args.span("heartbeat"), args.spans("election-timeout").0)
+    let shortest = args.spans("election-timeout").0 - super::config::tick(args).unwrap_or_default();
+    make_heartbeats_timely(plan, args.span("heartbeat"), shortest)
 }

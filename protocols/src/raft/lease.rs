@@ -23,7 +23,7 @@ impl<S: Spec> Raft<S> {
     pub(super) fn lease(&self) -> Option<Lease> {
         let (Role::Leader(leader), Read::Lease(bound)) = (&self.role, self.config.read) else { return None };
         let (begun, confirmed) = leader.confirmed?;
-        let promise = self.config.election_timeout.0;
+        let promise = self.config.shortest_timeout();
         Some(Lease { begun, confirmed, promise, bound, resigned: leader.resigned })
     }
 

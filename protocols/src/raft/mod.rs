@@ -104,13 +104,14 @@ mod replication;
 pub mod rules;
 mod snapshot;
 mod swarm;
+mod ticks;
 mod transfer;
 pub mod types;
 mod view;
 
 pub use catalogue::RAFT;
 pub use config::Config;
-use election::Candidacy;
+use election::{Candidacy, Following};
 use leader::Leader;
 use log::Log;
 use machine::Machine;
@@ -148,6 +149,8 @@ pub struct Raft<S: Spec> {
     role: Role<S>,
     /// The election timeout, drawn again whenever the server changes its role.
     timeout: Span,
+    /// `None` if its timers are continuous.
+    ticks: Option<ticks::Ticks>,
     /// The snapshot that replaces the entries before the log. Invariant: as for `log`; there is one
     /// exactly if the log does not begin at 1.
     snapshot: Option<Snapshot<PieceOf<S>>>,
@@ -169,15 +172,6 @@ enum Role<S: Spec> {
     /// The disk has lost promises (see `recovery`): the server does not vote, acknowledge or
     /// answer. `None` until that is written down: the disk had lost them without a sign.
     Faulty(Option<DiskLossId>),
-}
-
-/// State of a follower.
-#[derive(Clone, Copy, Debug, Default)]
-struct Following {
-    /// The leader of the current term, once a message of it has arrived.
-    leader: Option<NodeId>,
-    /// When a message of a leader last arrived, in any term.
-    heard: Option<Instant>,
 }
 
 impl<S: Spec> Node for Raft<S> {
@@ -206,6 +200,7 @@ impl<S: Spec> Node for Raft<S> {
             machine: Machine::new(),
             role: Role::Follower(Following::default()),
             timeout: Span::ZERO,
+            ticks: config.tick.map(|period| ticks::Ticks::new(period, ctx.rng())),
             snapshot: None,
             snapshot_size: SnapshotSize::default(),
             incoming: None,
@@ -341,14 +336,14 @@ impl<S: Spec> Node for Raft<S> {
     }
 
     fn lease_reads(config: &Config) -> Option<LeaseReads> {
-        let length = config.election_timeout.0;
+        let length = config.shortest_timeout();
         Self::clock_bound(config).map(|_| LeaseReads { milestone: milestones::READ_BY_LEASE, length })
     }
 
     /// A leader that hears no quorum steps down within an election timeout, and a few elections may
     /// fail. Without check-quorum, one that is heard and does not hear would stay.
     fn serves_within(config: &Config, round_trip: Span) -> Option<Span> {
-        let (low, high) = config.election_timeout;
+        let (low, high) = (config.shortest_timeout(), config.election_timeout.1);
         let may_stay = config.elections == config::Elections::Plain;
         (!may_stay && round_trip.times(4) <= low).then(|| high.times(30))
     }

@@ -36,7 +36,7 @@ impl<S: Spec> Raft<S> {
             Role::Candidate(_) => self.follow(following, ctx),
             Role::Leader(_) | Role::Faulty(_) => return false,
         }
-        ctx.set_timer(Timer::Election, self.timeout);
+        self.set_timer(Timer::Election, self.timeout, ctx);
         true
     }
 

@@ -87,10 +87,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_has_the_parameters_of_raft_without_those_of_members() {
+    fn it_has_the_parameters_of_raft_without_those_of_members_and_ticks() {
         let names = |params: &[Param]| params.iter().map(|param| param.name).collect::<Vec<_>>();
         let mut expected = names(raft::config::PARAMS);
-        expected.retain(|name| !["members", "membership"].contains(name));
+        expected.retain(|name| !["members", "membership", "tick"].contains(name));
         assert_eq!(names(PARAMS)[1..], expected);
         assert_eq!(swarm::MILESTONES.last().map(|milestone| milestone.name), Some("commits-before-own-sync"));
         assert_eq!(RAFT.dials.last().map(|dial| dial.param), Some("membership"));
