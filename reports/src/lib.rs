@@ -107,6 +107,7 @@ pub use {
     cause::{explanation_json, suspects_json},
     program::{call_program, command, limit_width, line_width},
     results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
+    results::columns::Column,
     results::evidence::Evidence,
     results::hunt_details::{
         CrashSiteResults, Executions, FindingDetails, HuntDetails, ListProgress, MechanismTotals, PatternResult,

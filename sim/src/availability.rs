@@ -1,5 +1,6 @@
-//! The service that the clients of a run received, and the bounds that a scenario sets on it.
+//! The service that the clients of a run received.
 
+mod figures;
 mod sample;
 #[cfg(test)]
 mod tests;
@@ -10,10 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::{History, Outcome};
 use crate::id::ClientId;
-use crate::param::Value;
 use crate::plan::Plan;
-use crate::plan::safeguards::{MAX_LATENCY, MAX_OUTAGE};
-use crate::run::Violation;
 use crate::sort::CompactSort;
 use crate::spec::Spec;
 use crate::time::{Instant, Span};
@@ -49,6 +47,12 @@ pub struct Outage {
 /// `total`.
 fn is_zero(span: &Span) -> bool {
     *span == Span::ZERO
+}
+
+impl Outage {
+    pub(crate) fn end(&self) -> Instant {
+        self.start + self.duration
+    }
 }
 
 impl fmt::Display for Outage {
@@ -115,6 +119,8 @@ pub struct Waits {
     served: Instant,
     /// For each request, the time until its client's next success.
     lengths: Vec<Span>,
+    /// The client of each, if the run measures its figures.
+    pub(crate) owners: Option<Vec<Option<ClientId>>>,
     longest: Outage,
     /// The longest total outage since each class last succeeded. Indexed by [`Affected`].
     totals: [Span; 3],
@@ -127,9 +133,7 @@ pub struct Waits {
     /// The longest time after which a request was given up.
     longest_failure: Span,
     timeout: Span,
-    /// The requests that were given up, or were overdue at the end.
-    failed: u64,
-    /// The time of the last of those failures.
+    /// The time of the last failure.
     last_failure: Instant,
     /// How the longest outage has ended.
     ending: Ending,
@@ -154,6 +158,8 @@ struct ClientWait {
     earlier: Vec<Instant>,
     /// Whether the previous attempt got no response.
     has_timed_out: bool,
+    /// The requests that were given up, or were overdue at the end.
+    failed: u64,
 }
 
 impl Waits {
@@ -161,11 +167,15 @@ impl Waits {
         let waiter = Waiter::new(timeout);
         Waits {
             classes: [waiter; 3],
-            clients: vec![ClientWait { waiter, current: None, earlier: Vec::new(), has_timed_out: false }; clients],
+            clients: vec![
+                ClientWait { waiter, current: None, earlier: Vec::new(), has_timed_out: false, failed: 0 };
+                clients
+            ],
             unsent: Vec::new(),
             dropped: 0,
             served: Instant::ZERO,
             lengths: Vec::new(),
+            owners: None,
             longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All, total: Span::ZERO },
             totals: [Span::ZERO; 3],
             is_starting: true,
@@ -173,7 +183,6 @@ impl Waits {
             fastest: None,
             longest_failure: Span::ZERO,
             timeout,
-            failed: 0,
             last_failure: Instant::ZERO,
             ending: Ending::Success,
             failovers: Failovers::default(),
@@ -239,7 +248,7 @@ impl Waits {
         state.earlier.push(invoked.max(self.started));
         self.longest_failure = self.longest_failure.max(now.since(invoked));
         state.has_timed_out = now.since(invoked) >= self.timeout;
-        (self.failed, self.last_failure) = (self.failed + 1, now);
+        (state.failed, self.last_failure) = (state.failed + 1, now);
         state.waiter.fail(now);
         for affects in [Affected::All, class] {
             self.classes[affects as usize].fail(now);
@@ -258,6 +267,7 @@ impl Waits {
         state.measure(self.started, now, &mut self.lengths);
         state.waiter.succeed(now);
         let ending = if std::mem::take(&mut state.has_timed_out) { Ending::Retry } else { Ending::Success };
+        self.attribute(Some(client));
         self.served = now;
         self.measure_total(now);
         for affects in [Affected::All, class] {
@@ -296,6 +306,7 @@ impl Waits {
     /// Ends the waits of the arrivals that no request has followed.
     fn measure_unsent(&mut self, end: Instant) {
         self.lengths.extend(self.unsent.drain(..).map(|at| if at < self.served { self.served } else { end }.since(at)));
+        self.attribute(None);
     }
 
     /// Ends all waits with the run.
@@ -304,12 +315,15 @@ impl Waits {
         for affects in [Affected::All, Affected::Writes, Affected::Reads] {
             self.measure_outage(affects, end, Ending::EndOfRun);
         }
-        let in_flight = self.clients.iter().filter_map(|client| client.current);
-        for _ in in_flight.filter(|(_, invoked)| end.since(*invoked) > self.timeout) {
-            (self.failed, self.last_failure) = (self.failed + 1, end);
-        }
         self.failovers.measure(end);
-        self.clients.iter_mut().for_each(|client| client.measure(self.started, end, &mut self.lengths));
+        for index in 0..self.clients.len() {
+            let client = &mut self.clients[index];
+            if client.current.is_some_and(|(_, invoked)| end.since(invoked) > self.timeout) {
+                (client.failed, self.last_failure) = (client.failed + 1, end);
+            }
+            client.measure(self.started, end, &mut self.lengths);
+            self.attribute(Some(ClientId::at(index)));
+        }
         self.measure_unsent(end);
         // The start-up and the end cut waits short, which must not pass for fast responses.
         let fastest = self.fastest.unwrap_or(Span::ZERO);
@@ -356,26 +370,6 @@ impl Waits {
         }
         let ([writes, reads], latency, waits) = (classes, percentiles(&latencies), percentiles(&self.lengths));
         Availability { reads, writes, latency, waits, dropped: self.dropped, longest_outage: self.longest_outage() }
-    }
-
-    /// Returns the violation of a bound in `[expect]`, if there is one.
-    pub(crate) fn check(&self, plan: &Plan, end: Instant) -> Option<Violation> {
-        if let Some(&Value::Span(bound)) = plan.clients.mix.get(MAX_OUTAGE.stored)
-            && let Some(outage) = self.longest_outage().filter(|outage| outage.duration > bound)
-        {
-            let story = format!("{outage}; `{}` in [expect] allows {bound}", MAX_OUTAGE.name);
-            return Some(Violation::new("liveness", "outage", outage.start + outage.duration, vec![story]));
-        }
-        let Value::Table(bounds) = plan.clients.mix.get(MAX_LATENCY.stored)? else { return None };
-        PERCENTILES.into_iter().zip(percentiles(&self.lengths)?).find_map(|((name, _), wait)| {
-            let &Value::Span(bound) = bounds.get(name)? else { return None };
-            let (late, all) = (self.lengths.iter().filter(|&&length| length > bound).count(), self.lengths.len());
-            let story = vec![
-                format!("the {name} wait is {}; `{}` in [expect] allows {bound}", brief(wait), MAX_LATENCY.name),
-                format!("{late} of {all} requests waited longer for a success, counting failed and dropped ones"),
-            ];
-            (wait > bound).then(|| Violation::new("liveness", "latency", end, story))
-        })
     }
 }
 

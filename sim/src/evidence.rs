@@ -39,6 +39,8 @@ pub enum EvidenceCounter {
     RequiresFault,
     /// Failing runs of programs that pass without their clock faults.
     NeedsClockFault,
+    /// Runs that have had all events of their `sequence`.
+    SequenceCompleted,
 }
 
 impl EvidenceCounter {
@@ -59,6 +61,7 @@ impl EvidenceCounter {
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
             Self::NeedsClockFault => "evidence\tneeds-clock-fault",
+            Self::SequenceCompleted => "evidence\tsequence-completed",
         }
     }
 
@@ -160,12 +163,15 @@ impl Remark {
     /// The kind of the gap of a wait whose end no client has observed within the recovery bound.
     pub const UNOBSERVED_RECOVERY: &str = "unobserved-recovery";
 
+    /// The kind of the gap of a bound that too few seeds have measured.
+    pub const TOO_FEW_SEEDS: &str = "too-few-seeds";
+
     /// The kind of the advice on an exit that a restart policy hides. Each exit is counted.
     pub const RESTARTED_EXIT: &str = "restarted-exit";
 
     /// Returns whether it is a gap that prevents a pass.
     pub fn prevents_pass(&self) -> bool {
-        [Self::NO_RUNS, Self::UNFINISHED_SHARD, Self::UNTESTED_SUITE].contains(&self.kind.as_str())
+        [Self::NO_RUNS, Self::UNFINISHED_SHARD, Self::UNTESTED_SUITE, Self::TOO_FEW_SEEDS].contains(&self.kind.as_str())
     }
 
     /// Creates a remark. The texts must not vary between runs, or each would be listed.

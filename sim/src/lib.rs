@@ -42,6 +42,7 @@ mod timers;
 mod availability;
 mod coverage;
 pub mod digest;
+mod figures;
 mod outcome;
 mod properties;
 pub mod protocol;

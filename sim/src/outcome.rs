@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::availability::Waits;
+use crate::figures::Figures;
 use crate::id::NodeId;
 use crate::plan::Plan;
 use crate::protocol::crash_site::SiteVisit;
@@ -55,6 +56,8 @@ pub struct Diagnosis {
     pub repetitions: u64,
     /// The waits of the clients. `None` for a custom [`Runner`](crate::protocol::Runner).
     pub waits: Option<Arc<Waits>>,
+    /// The figures, if the plan has columns or bounds.
+    pub figures: Option<Arc<Figures>>,
     /// The commands that nodes have ignored or aborted, in order.
     pub dropped_commands: Vec<DroppedCommand>,
     /// The estimated cost of a run of programs and of its control runs, in events.

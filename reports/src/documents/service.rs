@@ -4,7 +4,7 @@ use super::format::{Axis, Cell, Head, Part, Plot, Section, Series, Table, Unit};
 use crate::results::histogram::Histogram;
 use crate::results::service::{MILLION, ServiceFigures, ratio};
 use crate::text::brief::FEW;
-use crate::text::service::{ABSENT, HEADS, SPREAD, ServiceTable};
+use crate::text::service::{ABSENT, SPREAD, ServiceTable};
 use crate::text::summary::result;
 
 const LEGEND: &str = "p50 and p99 are the latency of all operations. Failover is the longest time without a leader \
@@ -14,7 +14,7 @@ pub(super) fn section(service: &ServiceTable<'_>) -> Option<Section> {
     service.rows.first()?;
     let columns = service.columns();
     let mut table = Table::new(["configuration", "result", "#seeds"]);
-    table.heads.extend(columns.iter().map(|&column| Head { text: HEADS[column], number: true }));
+    table.heads.extend(columns.iter().map(|&column| Head { text: service.heads[column].clone(), number: true }));
     let mut worst = Table::new(["configuration", "replay the seed with the longest outage or failover"]);
     for row in &service.rows {
         let (name, result) = (Cell::code(service.name(row)), result(row.tested));
@@ -26,7 +26,11 @@ pub(super) fn section(service: &ServiceTable<'_>) -> Option<Section> {
         table.rows.push(cells);
     }
     let mut parts = vec![Part::Table(table)];
-    let spread = if service.is_comparison { format!(" Beside each figure is {SPREAD}.") } else { String::new() };
+    let spread = if service.is_comparison || service.is_selected {
+        format!(" Beside each figure is {SPREAD}.")
+    } else {
+        String::new()
+    };
     parts.extend((!columns.is_empty()).then(|| Part::Text(LEGEND.to_owned() + &spread)));
     // Hundreds of unrelated scenarios would make these unreadable.
     if service.is_comparison || service.rows.len() <= FEW {

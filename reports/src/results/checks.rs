@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
-use shaketable_sim::plan::safeguards::BOUNDS;
+use shaketable_sim::plan::safeguards::{BOUNDS, SHARE};
 use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::protocol::internal::RunsBy;
@@ -84,7 +84,7 @@ impl<'a> From<&'a Tested> for Verdicts<'a> {
     fn from(tested: &'a Tested) -> Self {
         let own = || tested.violations.iter().filter(|found| found.side == Side::Own);
         let seeds = |notice: &Option<Notice>| notice.as_ref().map_or(0, |notice| notice.seeds);
-        let others = own().map(|found| found.seeds).sum::<u64>()
+        let others = tested.violating_seeds()
             + seeds(&tested.inconclusive)
             + seeds(&tested.exceeded)
             + tested.wavering.as_ref().map_or(0, |wavering| wavering.seeds);
@@ -104,6 +104,7 @@ impl<'a> From<&'a Tested> for Verdicts<'a> {
 /// stability of the leader are listed on their own, so they are no part of `liveness`.
 pub(crate) fn covers(name: &str, signature: &str) -> bool {
     let is_separate = BOUNDS.iter().any(|(_, bound)| *bound == signature)
+        || signature == SHARE
         || signature.strip_prefix("liveness/") == Some(LEADER_STABILITY);
     signature.strip_prefix(name).is_some_and(|rest| rest.is_empty() || (rest.starts_with('/') && !is_separate))
 }
@@ -195,6 +196,12 @@ impl Checklist {
     /// Adds the overrides and the figures of a scenario.
     pub fn add_configuration(&mut self, scenario: &str, configuration: Configuration) {
         self.configurations.insert(scenario.to_owned(), configuration);
+    }
+
+    /// Sets or removes the reason for which a scenario has not run a check.
+    pub fn set_skipped(&mut self, scenario: &str, name: &str, why: Option<&str>) {
+        let checks = self.checks.get_mut(&scenario.to_owned()).into_iter().flatten();
+        checks.filter(|check| check.name == name).for_each(|check| check.skipped = why.map(str::to_owned));
     }
 
     pub(crate) fn configuration(&self, tested: &Tested) -> Option<&Configuration> {

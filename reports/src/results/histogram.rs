@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 pub(crate) struct Histogram {
     /// The upper bound and the count of each bucket in use, in ascending order.
     buckets: Vec<(u64, u64)>,
-    sum: u64,
+    pub(crate) sum: u64,
     pub(crate) max: u64,
 }
 

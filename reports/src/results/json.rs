@@ -48,6 +48,9 @@
 //!   `restored-quorums`, the distributions `latency`, `failover`, `outage` and those in `by-seed`,
 //!   `key-outage` if there was one, and `replay-worst`
 //!   - A distribution has `count`, `mean`, `p10`, `p50`, `p90`, `p99` and `max`.
+//!   - `start-ups` is their number, if seeds share any.
+//! - `columns`, if the user has selected any: for each heading, its `value` and `unit`, the `count`
+//!   of its seeds, their `mean`, `min`, `p10`, `p50`, `p90`, `p99` and `max`, and `lower-bounds`
 //! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
 //!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`
 //!
@@ -132,7 +135,9 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
         if configuration.figures.runs() > 0 {
             json["service"] = configuration.figures.json();
             json["service"]["replay-worst"] = configuration.worst.as_deref().into();
+            configuration.shared_startups.into_iter().for_each(|count| json["service"]["start-ups"] = count.into());
         }
+        configuration.figures.columns().for_each(|column| json["columns"][&column.head] = column.json());
     }
     if let Some(statistics) = checklist.statistics(tested) {
         json["statistics"] = statistics.json();

@@ -10,6 +10,7 @@ pub(crate) mod blame;
 pub(crate) mod check;
 pub(crate) mod checks;
 pub(crate) mod ci;
+pub(crate) mod columns;
 pub(crate) mod diff;
 pub(crate) mod divergence;
 pub(crate) mod evidence;

@@ -1,6 +1,7 @@
 //! The outcomes of a sweep's seeds. Each seed has one, which is the result of its replay.
 
 use serde_json::{Map, Value};
+use shaketable_sim::plan::safeguards::SHARE;
 use shaketable_sim::protocol::internal::{EvidenceCounter, RunsBy};
 
 use super::summary::{Notice, Side, Tested};
@@ -38,9 +39,8 @@ impl Tested {
             return Vec::new();
         }
         let seeds = |notice: &Option<Notice>| notice.as_ref().map_or(0, |notice| notice.seeds);
-        let own = self.violations.iter().filter(|found| found.side == Side::Own);
         let others = [
-            (SeedOutcome::Violated, own.map(|found| found.seeds).sum()),
+            (SeedOutcome::Violated, self.violating_seeds()),
             (SeedOutcome::AssumptionExceeded, seeds(&self.exceeded)),
             (SeedOutcome::NothingTested, EvidenceCounter::NothingTested.get(&self.coverage)),
             (SeedOutcome::Inconclusive, seeds(&self.inconclusive)),
@@ -48,6 +48,12 @@ impl Tested {
         ];
         let passed = self.seeds.ran.saturating_sub(others.iter().map(|(_, seeds)| seeds).sum());
         [(SeedOutcome::Passed, passed)].into_iter().chain(others).collect()
+    }
+
+    /// Returns the number of seeds with a violation. A seed that misses a share has none itself.
+    pub(crate) fn violating_seeds(&self) -> u64 {
+        let own = self.violations.iter().filter(|found| found.side == Side::Own && found.signature != SHARE);
+        own.map(|found| found.seeds).sum()
     }
 
     /// Returns whether some seed has not passed, although the scenario expects no violation.

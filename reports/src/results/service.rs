@@ -2,9 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::RunSample;
+pub(crate) use shaketable_sim::protocol::internal::ratio;
+use shaketable_sim::protocol::internal::{Figures, RunSample};
 use shaketable_sim::time::Span;
 
+use super::columns::{self, Column, Distribution};
 use super::histogram::Histogram;
 
 pub(crate) const MILLION: u64 = 1_000_000;
@@ -41,15 +43,13 @@ pub struct ServiceFigures {
     failover_seed: u64,
     /// The longest outage of single keys, their number in that run, and its seed.
     pub(crate) key_outage: (u64, u64, u64),
+    /// The columns that the user has selected.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    columns: Vec<Distribution>,
 }
 
 /// The figures whose spread between seeds is known, besides outages and failovers.
 const BY_SEED: [&str; 5] = ["failed-ppm", "ops-per-1000-s", "latency-p50", "latency-p99", "messages-per-1000-ops"];
-
-/// Returns `scale * part / whole`, rounded up so that one failure is never reported as none.
-pub(crate) fn ratio(part: u64, whole: u64, scale: u64) -> Option<u64> {
-    (whole > 0).then(|| (u128::from(part) * u128::from(scale)).div_ceil(whole.into()).try_into().unwrap_or(u64::MAX))
-}
 
 impl ServiceFigures {
     /// Returns the figures of one run, which has sent this many messages.
@@ -72,6 +72,7 @@ impl ServiceFigures {
             restored_quorums: sample.has_healed_permanent_fault.into(),
             failover_seed: seed,
             key_outage: (sample.key_outage.as_nanos(), sample.unavailable_keys, seed),
+            columns: Vec::new(),
         };
         figures.by_seed = figures.overall().map(|value| Histogram::of(Vec::from_iter(value)));
         figures
@@ -113,6 +114,19 @@ impl ServiceFigures {
         self.failover.add(&later.failover);
         self.outage.add(&later.outage);
         self.by_seed.iter_mut().zip(&later.by_seed).for_each(|(own, more)| own.add(more));
+        columns::add(&mut self.columns, &later.columns);
+    }
+
+    /// Adds the selected figures of one run.
+    pub fn add_columns(&mut self, selected: &[Column], figures: &Figures) {
+        columns::add(&mut self.columns, &columns::of_run(selected, figures));
+    }
+
+    /// Returns the selected columns. One for all clients or nodes is replaced by those of each.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = &Distribution> {
+        self.columns
+            .chunk_by(|one, other| one.place.0 == other.place.0)
+            .flat_map(|same| &same[usize::from(same.len() > 1)..])
     }
 
     /// Returns the seed with the longest failover, if that exceeds every outage.
@@ -167,6 +181,8 @@ pub struct Configuration {
     pub first_seed: u64,
     /// Empty without clients, or if a violation is expected.
     pub figures: ServiceFigures,
+    /// The number of start-ups, if the seeds share any.
+    pub shared_startups: Option<u64>,
     /// The command that replays the seed with the longest outage or failover.
     pub worst: Option<String>,
 }

@@ -1,5 +1,7 @@
 //! Failures of a sweep, as blocks: a title, the details, and last the command that reproduces it.
 
+use shaketable_sim::plan::safeguards::SHARE;
+use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::Abort;
 
 use crate::program::command;
@@ -89,6 +91,9 @@ fn violation(scenario: &Tested, meaning: Meaning, found: &Found, style: Style) -
     block.line(
         "seed",
         &match found.seeds {
+            misses if found.signature == SHARE => {
+                format!("{seed}, the worst of {} beyond the limit", counted(misses, "seed"))
+            }
             1 => format!("{seed}, in {}", counted(example.events, "event")),
             more => format!(
                 "{seed}, in {}: the shortest of {} failing seeds",
@@ -105,7 +110,9 @@ fn violation(scenario: &Tested, meaning: Meaning, found: &Found, style: Style) -
     block.reproduce(&example.reproduce);
     // Only the `replay` of a seed has a matching `shrink`: a case is already short.
     let replay = example.reproduce.split_once(" replay ").filter(|(_, arguments)| arguments.contains(" --seed "));
-    if let Some((program, arguments)) = replay.filter(|_| example.events > LONG_RUN && scenario.protocol != "program") {
+    let is_of_scenario = found.signature == SHARE || found.signature.split('/').next() == Some(SEQUENCE);
+    let may_shrink = example.events > LONG_RUN && scenario.protocol != "program" && !is_of_scenario;
+    if let Some((program, arguments)) = replay.filter(|_| may_shrink) {
         block.shrink(&format!("{program} shrink {arguments}"));
     }
     example.page.iter().for_each(|page| block.page(page));

@@ -1,12 +1,14 @@
 //! The table of the service that clients received, with one row for each configuration.
 
-use shaketable_sim::protocol::internal::skipped_faults;
+use shaketable_sim::protocol::internal::{Unit, skipped_faults};
+use shaketable_sim::sort::CompactSort;
 
 use super::cells::{faint, labelled, plain, result_lines, total_width, with_result};
 use super::columns::padded;
 use super::{Cell, Style, Tint, counted, grouped, table, visible, width};
 use crate::program::line_width;
 use crate::results::checks::Checklist;
+use crate::results::columns::Distribution;
 use crate::results::evidence::Evidence;
 use crate::results::service::{Configuration, MILLION, ServiceFigures};
 use crate::results::summary::{Tested, totals};
@@ -52,15 +54,36 @@ fn thousandths(value: u64) -> String {
     exact(value.saturating_add(50) / 100, 10)
 }
 
+/// Returns the texts of a value and its spread. Either may be empty.
+fn cell(value: Option<u64>, range: Option<(u64, u64)>, write: fn(u64) -> String) -> (String, String) {
+    let spread = value.zip(range).map(|(value, (low, high))| match high.saturating_sub(low) / 2 {
+        half if half <= value => format!("±{}", write(half)),
+        _ => format!("{}..{}", write(low), write(high)),
+    });
+    (value.map(write).unwrap_or_default(), spread.unwrap_or_default())
+}
+
+/// Returns the heading and the cell of each selected column. A heading of the default table keeps
+/// its meaning, and pools the operations of all seeds.
+pub(crate) fn selected_cells(figures: &ServiceFigures) -> Vec<(String, (String, String))> {
+    let usual = cells(figures);
+    let one = |column: &Distribution| {
+        let write: fn(u64) -> String = match column.unit {
+            Unit::Nanoseconds => duration,
+            Unit::Ppm => percentage,
+            Unit::Thousandths => |value| decimal(value, 1_000),
+            Unit::Count if column.summary().0 < Some(10_000) => |value| exact(value.div_ceil(10), 100),
+            Unit::Count => thousandths,
+        };
+        let (value, range) = column.summary();
+        let pooled = HEADS.iter().position(|head| *head == column.head).map(|index| usual[index].clone());
+        (visible(&column.head), pooled.unwrap_or_else(|| cell(value, range, write)))
+    };
+    figures.columns().map(one).collect()
+}
+
 /// Returns the value and the spread for each of the [`HEADS`]. Either may be empty.
 pub(crate) fn cells(figures: &ServiceFigures) -> [(String, String); 9] {
-    let cell = |value: Option<u64>, range: Option<(u64, u64)>, write: fn(u64) -> String| {
-        let spread = value.zip(range).map(|(value, (low, high))| match (high - low) / 2 {
-            half if half <= value => format!("±{}", write(half)),
-            _ => format!("{}..{}", write(low), write(high)),
-        });
-        (value.map(write).unwrap_or_default(), spread.unwrap_or_default())
-    };
     let [failed, rate, p50, p99, messages] = figures.overall();
     let [of_failed, of_rate, of_p50, of_p99, of_messages] = figures.by_seed.each_ref().map(|all| all.middle());
     let succeeded = |failed| MILLION.saturating_sub(failed);
@@ -78,8 +101,31 @@ pub(crate) fn cells(figures: &ServiceFigures) -> [(String, String); 9] {
 }
 
 /// Returns the caveats without which the figures would mislead.
-pub(crate) fn notes(tested: &Tested, figures: &ServiceFigures) -> Vec<String> {
-    let mut notes = Vec::new();
+pub(crate) fn notes(tested: &Tested, configuration: &Configuration) -> Vec<String> {
+    let (figures, mut notes) = (&configuration.figures, Vec::new());
+    // The failover has notes of its own.
+    let is_failover = |column: &Distribution| column.head.ends_with("failover");
+    let is_studied = !configuration.settings.is_empty() || figures.columns().next().is_some();
+    if let Some(startups) = configuration.shared_startups.filter(|_| is_studied || figures.failover.count() > 1) {
+        let startups = counted(startups, "start-up");
+        notes.push(format!(
+            "the seeds share {startups}, so they are not independent; set `program.seeds-per-startup=1`"
+        ));
+    }
+    for column in figures.columns().filter(|column| !is_failover(column)) {
+        let (head, some, all) = (visible(&column.head), grouped(column.seeds()), grouped(figures.runs()));
+        if column.seeds() == 0 {
+            notes.push(format!("no seed has `{head}`; check that it applies to the protocol and the faults"));
+        } else if column.seeds() < figures.runs() {
+            notes.push(format!("`{head}` describes only the {some} of {all} seeds that have it"));
+        }
+        if column.lower_bounds > 0 {
+            notes.push(format!(
+                "`{head}` is a lower bound in {}, which ended first",
+                counted(column.lower_bounds, "run")
+            ));
+        }
+    }
     if figures.timeout_bound > figures.runs() / 2 {
         notes.push("the clients' own timeout may dominate the outage; compare a lower `clients.timeout`".to_owned());
     }
@@ -95,7 +141,8 @@ pub(crate) fn notes(tested: &Tested, figures: &ServiceFigures) -> Vec<String> {
         let runs = counted(figures.unfinished_outages, "run");
         notes.push(format!("{runs} ended during the longest outage, so the outages are lower bounds"));
     }
-    if (1..figures.runs()).contains(&figures.failover.count()) {
+    let shows_failover = figures.columns().next().is_none() || figures.columns().any(is_failover);
+    if shows_failover && (1..figures.runs()).contains(&figures.failover.count()) {
         let (some, all) = (grouped(figures.failover.count()), grouped(figures.runs()));
         notes.push(format!("the failover describes only the {some} of {all} seeds that lost a leader"));
     }
@@ -107,7 +154,7 @@ pub(crate) fn notes(tested: &Tested, figures: &ServiceFigures) -> Vec<String> {
         let runs = counted(figures.restored_quorums, "run");
         notes.push(format!("in {runs}, a permanent fault left no healthy quorum, so the heal ended it"));
     }
-    if (!tested.violations.is_empty() || tested.exceeded.is_some()) && figures.runs() > 0 {
+    if (tested.violating_seeds() > 0 || tested.exceeded.is_some()) && figures.runs() > 0 {
         notes.push("the figures include runs with violations, which may end early".to_owned());
     }
     let (some, all) = (grouped(figures.runs()), grouped(tested.seeds.ran));
@@ -128,24 +175,48 @@ pub(crate) struct Row<'a> {
     pub(crate) configuration: &'a Configuration,
     /// The values of the table's keys.
     pub(crate) values: Vec<String>,
-    pub(crate) cells: [(String, String); 9],
+    /// The value and the spread for each of the table's headings.
+    pub(crate) cells: Vec<(String, String)>,
 }
 
 pub(crate) struct ServiceTable<'a> {
     /// The keys in which the rows differ.
     pub(crate) keys: Vec<String>,
+    /// The [`HEADS`], or the selected columns.
+    pub(crate) heads: Vec<String>,
+    /// Whether the user has selected the columns.
+    pub(crate) is_selected: bool,
     pub(crate) rows: Vec<Row<'a>>,
     /// Whether some scenario has several configurations.
     pub(crate) is_comparison: bool,
+}
+
+/// Gives the rows the cells of the columns that any of them has selected. Returns their headings.
+fn select_columns(rows: &mut [Row<'_>]) -> Option<Vec<String>> {
+    let mut columns = Vec::from_iter(rows.iter().flat_map(|row| row.configuration.figures.columns()));
+    columns.compact_sort_by_key(|column| column.place);
+    let mut heads: Vec<String> = Vec::new();
+    for head in columns.into_iter().map(|column| visible(&column.head)) {
+        heads.extend((!heads.contains(&head)).then_some(head));
+    }
+    heads.first()?;
+    for row in rows {
+        let own = selected_cells(&row.configuration.figures);
+        let find = |head: &String| own.iter().find(|(known, _)| known == head).map(|(_, cell)| cell.clone());
+        row.cells = heads.iter().map(|head| find(head).unwrap_or_default()).collect();
+    }
+    Some(heads)
 }
 
 impl<'a> ServiceTable<'a> {
     pub(crate) fn new(scenarios: &'a [Tested], checklist: &'a Checklist) -> ServiceTable<'a> {
         let row = |tested| {
             let configuration = checklist.configuration(tested)?;
-            Some(Row { tested, configuration, values: Vec::new(), cells: cells(&configuration.figures) })
+            Some(Row { tested, configuration, values: Vec::new(), cells: cells(&configuration.figures).into() })
         };
-        let rows = Vec::from_iter(scenarios.iter().filter_map(row));
+        let mut rows = Vec::from_iter(scenarios.iter().filter_map(row));
+        let selected = select_columns(&mut rows);
+        let (is_selected, heads) = (selected.is_some(), selected.unwrap_or_else(|| HEADS.map(str::to_owned).into()));
         let is_comparison =
             rows.windows(2).any(|pair| pair[0].configuration.scenario == pair[1].configuration.scenario);
         let mut keys: Vec<&str> = Vec::new();
@@ -154,18 +225,19 @@ impl<'a> ServiceTable<'a> {
                 keys.push(key);
             }
         }
-        let mut table = ServiceTable { keys: Vec::new(), rows, is_comparison };
+        let mut table = ServiceTable { keys: Vec::new(), heads, is_selected, rows, is_comparison };
         table.add_key("scenario", &|row| Some(&row.scenario));
         let last_part = |key: &'a str| key.rsplit('.').next().unwrap_or(key);
         for key in &keys {
             let is_unique = keys.iter().all(|other| other == key || last_part(other) != last_part(key));
-            let is_clear = last_part(key).parse::<u64>().is_err() && !HEADS.contains(&last_part(key));
+            let is_clear =
+                last_part(key).parse::<u64>().is_err() && table.heads.iter().all(|head| head != last_part(key));
             let head = if is_unique && is_clear { last_part(key) } else { key };
             table.add_key(head, &|row| row.settings.iter().find(|(own, _)| own == key).map(|(_, value)| value));
         }
-        table.rows.retain(|row| is_comparison || row.configuration.figures.runs() > 0);
+        table.rows.retain(|row| is_comparison || is_selected || row.configuration.figures.runs() > 0);
         // A spread tells whether a difference between rows matters, and is noise otherwise.
-        let spreads = table.rows.iter_mut().flat_map(|row| &mut row.cells).filter(|_| !is_comparison);
+        let spreads = table.rows.iter_mut().flat_map(|row| &mut row.cells).filter(|_| !is_comparison && !is_selected);
         spreads.for_each(|(_, spread)| spread.clear());
         table
     }
@@ -179,9 +251,10 @@ impl<'a> ServiceTable<'a> {
         }
     }
 
-    /// Returns the indexes of the [`HEADS`] for which some row has a figure.
+    /// Returns the indexes of the headings that are selected, or for which some row has a figure.
     pub(crate) fn columns(&self) -> Vec<usize> {
-        (0..HEADS.len()).filter(|&column| self.rows.iter().any(|row| !row.cells[column].0.is_empty())).collect()
+        let has_figure = |column: usize| self.rows.iter().any(|row| !row.cells[column].0.is_empty());
+        (0..self.heads.len()).filter(|&column| self.is_selected || has_figure(column)).collect()
     }
 
     /// Returns the name of a row in a sentence or a plot.
@@ -211,7 +284,7 @@ impl<'a> ServiceTable<'a> {
 
     /// Returns the [`notes`] of all rows.
     pub(crate) fn notes(&self) -> Vec<String> {
-        self.remarks(&|row| notes(row.tested, &row.configuration.figures))
+        self.remarks(&|row| notes(row.tested, row.configuration))
     }
 
     pub(crate) fn text(&self, style: Style) -> String {
@@ -219,12 +292,28 @@ impl<'a> ServiceTable<'a> {
             return String::new();
         }
         let columns = self.columns();
+        if self.is_selected {
+            return self.selected_text(&columns, style);
+        }
         let whole = self.grid(&columns, self.is_comparison);
         let (first, second) = columns.split_at(columns.partition_point(|&column| column < FAILOVER));
         if second.is_empty() || total_width(&whole) <= line_width(WIDTH) {
             return table(&whole, style);
         }
         table(&self.grid(first, self.is_comparison), style) + "\n" + &table(&self.grid(second, false), style)
+    }
+
+    /// Splits the selected columns into as many tables as their width needs.
+    fn selected_text(&self, mut columns: &[usize], style: Style) -> String {
+        let mut tables = Vec::new();
+        while !columns.is_empty() {
+            let grid = |count: usize| self.grid(&columns[..count], tables.is_empty());
+            let count =
+                1 + (2..=columns.len()).take_while(|&count| total_width(&grid(count)) <= line_width(WIDTH)).count();
+            tables.push(table(&grid(count), style));
+            columns = &columns[count..];
+        }
+        tables.join("\n")
     }
 
     /// The keys share the first cell, which gets its own line in a narrow terminal.
@@ -241,7 +330,7 @@ impl<'a> ServiceTable<'a> {
             let first = (!self.keys.is_empty()).then_some(first);
             Vec::from_iter(first.into_iter().chain(columns.iter().map(|&column| figure(column))))
         };
-        let head = line(faint(label(&self.keys)), &|column| faint(HEADS[column].to_owned()));
+        let head = line(faint(label(&self.keys)), &|column| faint(self.heads[column].clone()));
         let mut grid = with_result(vec![head], Vec::from_iter(has_result.then(|| faint("result".to_owned()))));
         for Row { tested, values, cells, .. } in &self.rows {
             let value =

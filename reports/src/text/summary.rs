@@ -61,10 +61,10 @@ impl Checklist {
         let scenarios = &summary.scenarios;
         let service = ServiceTable::new(scenarios, self);
         let mut head = Vec::from_iter(with_counters.then(|| overview(scenarios, style)));
-        head.push(match with_counters || service.is_comparison {
-            true => service.text(style),
-            false => self.results(scenarios, style),
-        });
+        // Selected columns follow the usual table, unless they describe the only scenario.
+        let is_alone = service.is_selected && scenarios.len() == 1;
+        head.extend((!with_counters && !service.is_comparison && !is_alone).then(|| self.results(scenarios, style)));
+        head.extend((with_counters || service.is_comparison || service.is_selected).then(|| service.text(style)));
         head.extend(with_counters.then(|| coverage(scenarios, style)));
         head.extend(scenarios.iter().filter_map(|tested| {
             let name = (scenarios.len() > 1).then(|| ("scenario", tested.name.clone()));

@@ -1,6 +1,8 @@
 //! The properties that CI reports for a scenario, each with its line in the scenario's file.
 
 use shaketable_reports::{About, Check, Ci, Examined, Property, Regressions, Stage, Summary, Tested};
+use shaketable_sim::plan::safeguards::{BOUND, SHARE};
+use shaketable_sim::plan::sequence::SEQUENCE;
 
 use crate::sweep::counts::{Part, Terms};
 
@@ -68,6 +70,8 @@ fn keys_of(check: &Check) -> &'static [&'static str] {
         ("liveness/leader-stability", _) => &["leader-changes"],
         ("liveness/outage", _) => &["max-outage", "[expect]"],
         ("liveness/latency", _) => &["max-latency", "[expect]"],
+        (BOUND | SHARE, _) => &["bounds", "[expect]"],
+        (SEQUENCE, _) => &[SEQUENCE, "[expect]"],
         ("panic", _) => &[],
         (_, Stage::History) => &["level", "linearizable", "[check]"],
         _ => &["invariants", "[check]"],

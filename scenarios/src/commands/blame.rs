@@ -103,8 +103,9 @@ pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Ex
     let color = stderr_style(look.color) == Style::Color;
     let which = args.which;
     let deadline = guard::deadline(Duration::from_nanos(args.lasting.as_nanos()));
-    let failing =
-        read(&args.path, tables, color).and_then(|scenario| scenario.by(which.strategy)).and_then(|scenario| {
+    let failing = read(&args.path, tables, color)
+        .and_then(|scenario| scenario.without_sequence().by(which.strategy))
+        .and_then(|scenario| {
             let failed = failing(&scenario, which.seed)?;
             // Keep what the seed draws before its run: it must not depend on how much of the run is
             // examined.

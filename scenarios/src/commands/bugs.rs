@@ -89,7 +89,7 @@ pub(super) fn bugs(args: &Bugs, look: &Look, tables: &Tables) -> io::Result<Exit
         args.paths.clone()
     };
     let mut scenarios = match read_all(&paths, tables, stderr_style(look.color) == Style::Color) {
-        Ok(scenarios) => scenarios,
+        Ok(scenarios) => Vec::from_iter(scenarios.into_iter().map(Scenario::without_sequence)),
         Err(trouble) => return Ok(refuse(&trouble)),
     };
     if !args.report.can_be_written() {

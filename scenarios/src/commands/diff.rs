@@ -181,7 +181,7 @@ fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair
         )));
     }
     let scenario = read(&args.one, tables, stderr_style(look.color) == Style::Color);
-    let scenario = scenario.and_then(|scenario| scenario.by(args.which.strategy))?;
+    let scenario = scenario.and_then(|scenario| scenario.without_sequence().by(args.which.strategy))?;
     let failed = failing(&scenario, args.which.seed)?;
     let run = &failed.run;
     let one = record(Subject { scenario: &scenario, side: Side::Own }, run.seed, tables);

@@ -114,5 +114,7 @@ fn fresh(count: u64) -> Range<u64> {
 /// Returns the error of a command that needs a failing run.
 fn does_not_fail(scenario: &Scenario, seed: u64, verdict: &Verdict) -> String {
     let help = matches!(verdict, Verdict::AssumptionExceeded(_)).then(|| format!("  help: {BEYOND_ASSUMPTIONS}\n"));
+    let ignored = || "  note: this command ignores `sequence` in [expect]\n".to_owned();
+    let help = help.or_else(|| scenario.freedom.states("expect.sequence").then(ignored));
     format!("error: seed {seed} of {} does not fail: {verdict}\n{}", scenario.path.display(), help.unwrap_or_default())
 }

@@ -268,7 +268,7 @@ fn replay(cases: &[Scenario], threads: NonZeroUsize, junit: &Junit, format: Form
 }
 
 fn read_case(path: &Path, which: &Which, tables: &Tables, color: bool) -> Result<Scenario, String> {
-    let case = read(path, tables, color)?.by(which.strategy)?;
+    let case = read(path, tables, color)?.without_sequence().by(which.strategy)?;
     if let Some(seed) = which.seed.filter(|seed| case.recorded.as_ref().is_none_or(|recorded| recorded.seed != *seed)) {
         let run = Subject::own(&case).run(Seed(seed), None);
         let Verdict::Violation(violation) = &run.verdict else {

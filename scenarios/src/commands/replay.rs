@@ -14,6 +14,7 @@ use shaketable_reports::{
     replayed_json, replayed_with, states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass, RunsBy};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
@@ -147,7 +148,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         }
     }
     let has_failed = matches!(run.verdict, Verdict::Violation(_));
-    let told = has_failed && !to_stdout && !args.output.is_json();
+    // A missing event has no cause to draw, so its report has the timeline instead.
+    let has_cause = matches!(&run.verdict, Verdict::Violation(violation) if violation.check != SEQUENCE);
+    let told = has_cause && !to_stdout && !args.output.is_json();
     let lists_suspects = has_failed && args.output.is_json() && scenario.protocol.hosted;
     let recorded = (args.page.is_some() || told || lists_suspects || run.coverage.events <= MAX_RECORDED_EVENTS)
         .then(|| unlimited(record_for_page(Runner::UNLIMITED, subject, Seed(seed), tables)));

@@ -36,13 +36,14 @@ pub(super) fn record(scenario: &Scenario, run: &mut Run<AnyService>) {
 }
 
 /// Returns whether both reads and writes have succeeded, as far as the workload has them. Either
-/// alone fits any consistency model. A script may intend its operations to fail.
+/// alone fits any consistency model. A script or a sequence may intend them to fail.
 fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
     let succeeds = |is_read: bool| {
         let mut all = run.history.iter().filter(|one| AnyService::is_read(&one.op) == is_read).peekable();
         all.peek().is_none() || all.any(|one| matches!(one.outcome, Outcome::Ok { .. }))
     };
-    run.coverage.completed_ops > 0 && (scenario.script.is_some() || (succeeds(true) && succeeds(false)))
+    Counter::SequenceCompleted.get(&run.coverage) > 0
+        || (run.coverage.completed_ops > 0 && (scenario.script.is_some() || (succeeds(true) && succeeds(false))))
 }
 
 /// The evidence that a scenario needs for a pass.

@@ -7,8 +7,9 @@ use shaketable_histories::simulated::{self, CONSISTENCY};
 use shaketable_reports::{Check, Checklist, Stage};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
-use shaketable_sim::plan::safeguards::BOUNDS;
-use shaketable_sim::protocol::internal::Waits;
+use shaketable_sim::plan::safeguards::{BOUND, BOUNDS, SHARE};
+use shaketable_sim::plan::sequence::SEQUENCE;
+use shaketable_sim::protocol::internal::{Bound, Waits};
 use shaketable_sim::run::Run;
 
 use super::{Scenario, Strategy};
@@ -16,7 +17,9 @@ use crate::programs::keys;
 use crate::registry::AnyService;
 use crate::runtime::Driver;
 
-const OTHER_FAULTS: &str = "the bound applies to the scenario's own faults, and this strategy generates others";
+const OTHER_FAULTS: &str = "it applies to the scenario's own faults, and this strategy generates others";
+/// A sweep removes this reason once it has confirmed the share.
+pub(crate) const NEEDS_SEEDS: &str = "too few seeds have measured it";
 const NO_HEAL: &str = "the scenario has no [heal]";
 const NOT_CLAIMED: &str = "the protocol does not guarantee it in general";
 const NO_LIVENESS: &str = "disabled in [program.maelstrom]";
@@ -36,6 +39,15 @@ impl Scenario {
     pub(crate) fn bounds(&self) -> Args {
         let own = BOUNDS.iter().filter(|_| self.strategy == Strategy::File);
         Args::new(own.filter_map(|(key, _)| Some((key.name, self.plan.clients.mix.get(key.stored)?.clone()))).collect())
+    }
+
+    /// Returns those in `bounds` for which a sweep needs enough seeds.
+    pub(crate) fn counted_bounds(&self) -> Vec<Bound> {
+        if self.expect.requires_evidence && self.strategy == Strategy::File {
+            Bound::stated(&self.plan)
+        } else {
+            Vec::new()
+        }
     }
 
     /// Returns whether the file allows runs without its stated faults.
@@ -112,9 +124,22 @@ impl Scenario {
             check.skipped = check.skipped.or_else(|| (!self.fault_model().leaders).then(|| NO_LEADERS.to_owned()));
             checks.push(check);
         }
-        for (_, signature) in BOUNDS.iter().filter(|(key, _)| plan.clients.mix.get(key.stored).is_some()) {
-            let skipped = (self.strategy != Strategy::File).then(|| OTHER_FAULTS.to_owned());
-            checks.push(Check { name: (*signature).to_owned(), stage: Stage::History, skipped });
+        let other_faults = (self.strategy != Strategy::File).then_some(OTHER_FAULTS);
+        let mut add = |name: &str, stage, skipped: Option<&str>| {
+            checks.push(Check { name: name.to_owned(), stage, skipped: other_faults.or(skipped).map(str::to_owned) });
+        };
+        let stated = Bound::stated(plan);
+        for (key, signature) in BOUNDS {
+            let is_of_each_run = signature != BOUND || stated.iter().any(|bound| bound.share.is_none());
+            if plan.clients.mix.get(key.stored).is_some() && is_of_each_run {
+                add(signature, Stage::History, None);
+            }
+        }
+        if stated.iter().any(|bound| bound.share.is_some()) {
+            add(SHARE, Stage::History, Some(NEEDS_SEEDS));
+        }
+        if plan.has_sequence() {
+            add(SEQUENCE, Stage::Heal, None);
         }
         checks.push(check("panic".to_owned(), Stage::Event, false));
         checks

@@ -39,6 +39,17 @@ impl From<String> for LoadError {
 /// # Errors
 /// If any file is invalid: all mistakes in all files at once. `color` styles them for a terminal.
 pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Result<Vec<Scenario>, LoadError> {
+    let (scenarios, invalid_rows) = read_rows(paths, tables, color)?;
+    if invalid_rows.is_empty() { Ok(scenarios) } else { Err(LoadError::Wrong(invalid_rows.join("\n"))) }
+}
+
+/// Like [`read_all`], but also returns the errors of the invalid rows of a comparison, if that has
+/// a valid one.
+pub(crate) fn read_rows(
+    paths: &[PathBuf],
+    tables: &Tables,
+    color: bool,
+) -> Result<(Vec<Scenario>, Vec<String>), LoadError> {
     let (files, mut wrong) = find(paths, tables)?;
     for path in paths.iter().map(|path| Selection::of(path).file).filter(|path| is_example(path, tables)) {
         tell_once(format!("note: {} does not exist here, so the built-in examples are used\n", path.display()));
@@ -52,13 +63,15 @@ pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Resul
             Err(error) => invalid.push((file, error)),
         }
     }
+    let mut only_rows_are_wrong = wrong.is_empty();
     for (file, error) in invalid {
         let base = Selection::of(&file).base_name();
         let has_valid_row = scenarios.iter().any(|valid| Selection::of(&valid.path).base_name() == base);
+        only_rows_are_wrong &= has_valid_row;
         wrong.push(if has_valid_row { format!("{error}  = note: in the row {}\n", file.display()) } else { error });
     }
     note_stored_copies(&scenarios);
-    if wrong.is_empty() { Ok(scenarios) } else { Err(LoadError::Wrong(wrong.join("\n"))) }
+    if only_rows_are_wrong { Ok((scenarios, wrong)) } else { Err(LoadError::Wrong(wrong.join("\n"))) }
 }
 
 /// Like [`read_all`], for a command whose exit code vouches for the user's own files. If their

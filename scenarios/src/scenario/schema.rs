@@ -9,6 +9,7 @@ use shaketable_sim::faults::target::{self, Target};
 use shaketable_sim::faults::{FaultType, SCHEDULE};
 use shaketable_sim::param::{DefaultValue, Param, Shape};
 use shaketable_sim::plan::CLIENTS;
+use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::{HOSTED_FAULTS, is_protocol_fault};
 
 use super::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
@@ -201,6 +202,8 @@ fn clients(tables: &Tables) -> Json {
 /// Returns the schema of `[expect]`, whose `reach` allows the milestones of all protocols.
 fn expect(tables: &Tables) -> Json {
     let mut schema = table(&[EXPECT]);
+    let item = schema["properties"][SEQUENCE].take();
+    schema["properties"][SEQUENCE] = json!({ "type": "array", "description": item["description"], "items": item });
     for milestone in tables.protocols.iter().flat_map(milestones) {
         schema["properties"]["reach"]["properties"][milestone.name] = property(&milestone);
     }

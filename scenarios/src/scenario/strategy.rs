@@ -92,8 +92,8 @@ impl Scenario {
             // The measurement must not depend on the seed that happens to be first.
             self.failover_time();
         }
-        if self.strategy != Strategy::File && self.plan.has_bounds() {
-            let mut unbounded = self.clone();
+        if self.strategy != Strategy::File && (self.plan.has_bounds() || self.plan.has_sequence()) {
+            let mut unbounded = self.clone().without_sequence();
             unbounded.plan.remove_bounds();
             return Cow::Owned(unbounded.drawn(seed).into_owned());
         }

@@ -23,6 +23,7 @@ use crate::execution::reproduce::Reproduction;
 use crate::execution::run_once::Subject;
 use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario, Strategy};
+use crate::sweep::bounds::{self, Sample};
 use crate::sweep::case_store::Cases;
 use crate::sweep::causes::{self, Causes};
 use crate::sweep::first_runs::FirstRuns;
@@ -68,6 +69,15 @@ pub(crate) struct Terms {
     /// The properties. Older shards have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checks: Vec<Check>,
+    /// The `bounds` whose seeds are counted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) bounds: Vec<String>,
+    /// The selected columns. All shards must have the same.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    columns: Vec<String>,
+    /// The number of seeds that share a start-up, if any do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) seeds_per_startup: Option<u64>,
 }
 
 /// An expected violation.
@@ -117,6 +127,9 @@ pub(crate) struct Counts {
     /// The comparison of a saved case with its recording. Older shards have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) case: Option<CaseReplay>,
+    /// The sample of each bound of the terms.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) samples: Vec<Sample>,
 }
 
 /// The runs without a verdict. Shards store only the notice.
@@ -221,6 +234,9 @@ impl Terms {
             requirements: Requirements::of(scenario),
             sought,
             checks: scenario.checks(),
+            bounds: scenario.counted_bounds().iter().map(ToString::to_string).collect(),
+            columns: scenario.plan.columns().to_vec(),
+            seeds_per_startup: Some(scenario.runtime.seeds_per_startup(&scenario.config)).filter(|seeds| *seeds > 1),
         }
     }
 
@@ -255,7 +271,8 @@ impl Counts {
         let covered = covered.chain(self.coverage.milestones.values().copied());
         let kinds = self.coverage.kinds.values().flat_map(|kind| [kind.struck, kind.acted]);
         let counted = [self.ran, self.counted_ops].into_iter().chain(seeds).chain(wavering).chain(covered).chain(kinds);
-        counted.into_iter().all(|count| count < MOST)
+        let samples = self.samples.iter().flat_map(|sample| [sample.seeds, sample.misses, sample.undecided]);
+        counted.chain(samples).all(|count| count < MOST)
     }
 
     /// Returns whether a program could not be simulated or caused a message storm, or a run has run
@@ -309,6 +326,7 @@ impl Counts {
         add_later(&mut self.exceeded, later.exceeded, |known, more| known.seeds += more.seeds);
         add_later(&mut self.wavering, later.wavering, |known, more| known.seeds += more.seeds);
         self.note_outage(later.longest_outage);
+        bounds::add(&mut self.samples, &later.samples);
     }
 
     pub(crate) fn note_outage(&mut self, later: Option<(u64, Outage)>) {
@@ -334,6 +352,7 @@ impl Part {
     /// Judges the scenario. Cases that are not saved in a file yet are written with `cases`.
     pub(crate) fn judge(mut self, cases: &mut Cases) -> Tested {
         let (outcome, unmet) = self.outcome();
+        self.counts.violations.extend(self.missed_shares());
         let Part { terms, counts } = self;
         Tested {
             outcome,
@@ -356,6 +375,7 @@ impl Part {
         if let Some(requirements) = &self.terms.requirements {
             requirements.mark(self.terms.asked < self.terms.meant_for, &mut self.counts.coverage);
         }
+        self.remark_on_bounds();
         let unmet = self.unmet();
         (Outcome::of(self.facts(&unmet)), unmet)
     }
@@ -391,7 +411,7 @@ impl Part {
                 None if counts.ran < sought.within => result::Expected::Pending,
                 None => result::Expected::Missed,
             }),
-            has_violation: counts.violations.iter().any(|met| met.side == Side::Own),
+            has_violation: counts.violations.iter().any(|met| met.side == Side::Own) || self.missed_shares().is_some(),
             is_aborted: counts.is_aborted(),
             has_seeds_left: counts.ran < terms.asked,
             has_valid_run: counts.counted_ops > 0 || terms.kept,

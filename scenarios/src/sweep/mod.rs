@@ -1,5 +1,6 @@
 //! Sweeps: run many seeds of many scenarios on all cores. Their number does not change the results.
 
+mod bounds;
 pub(crate) mod case_store;
 pub(crate) mod causes;
 pub(crate) mod confirmation;
@@ -34,6 +35,7 @@ use crate::output::progress::Done;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
+use crate::scenario::checks::NEEDS_SEEDS;
 use crate::scenario::{Expected, Scenario, Strategy};
 use case_store::Cases;
 use counts::Part;
@@ -156,6 +158,7 @@ impl<'a> Task<'a> {
             let service = sample.map(|sample| ServiceFigures::of(seed.0, &sample, run.coverage.sent));
             (waits.and_then(|waits| waits.longest_outage()), service, self.scenario.statistics(run))
         };
+        let mut figures = None;
         let ((outage, service, statistics), own, case) = if let Some(replay) = self.replay {
             let (own, case) = replay(self.scenario, runner);
             (measure(&own.run, own.waits.as_ref()), own, Some(case))
@@ -163,6 +166,7 @@ impl<'a> Task<'a> {
             let until_interrupt = Runner::new(Budget { stop: interrupt::flag(), ..Budget::UNLIMITED });
             let outcome = until_interrupt.outcome(subject(Side::Own), seed, Purpose::Run)?;
             let measured = measure(&outcome.run, outcome.diagnosis.waits.as_ref());
+            figures = outcome.diagnosis.figures.clone().filter(|_| expects_pass);
             let own = confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat);
             (measured, unlimited(own), None)
         };
@@ -170,6 +174,7 @@ impl<'a> Task<'a> {
             outage,
             service,
             statistics,
+            figures,
             own,
             case,
             right: compares.then(|| unlimited(Runner::UNLIMITED.attempt(subject(Side::Reference), seed, repeat))),
@@ -208,7 +213,10 @@ pub(crate) fn judge_pass(scenario: &Scenario, run: &Run<AnyService>, cases: &mut
     assert_eq!(run.verdict, Verdict::Pass);
     let mut tally = Tally::new(scenario, &(run.seed.0..run.seed.0.saturating_add(1)));
     let own = Outcome::from(run.clone()).into();
-    let _ = tally.take(&Trial { own, right: None, statistics: None, outage: None, service: None, case: None }, cases);
+    let _ = tally.take(
+        &Trial { own, right: None, statistics: None, figures: None, outage: None, service: None, case: None },
+        cases,
+    );
     tally.finish().judge(cases)
 }
 
@@ -225,12 +233,15 @@ pub(crate) fn checklist(parts: &[Part]) -> Checklist {
 pub(crate) fn add_figures(parts: &[Part], checklist: &mut Checklist) {
     for part in parts {
         checklist.add_configuration(&part.terms.name, configuration(part));
+        for (check, is_confirmed) in part.bound_checks() {
+            checklist.set_skipped(&part.terms.name, check, (!is_confirmed).then_some(NEEDS_SEEDS));
+        }
         part.counts.longest_outage.into_iter().for_each(|longest| checklist.add_outage(&part.terms.name, longest));
     }
 }
 
 /// The name of a scenario has its overrides, so merged shards give the same rows as one sweep.
-fn configuration(Part { terms, counts }: &Part) -> Configuration {
+fn configuration(part @ Part { terms, counts }: &Part) -> Configuration {
     let selection = Selection::of(terms.name.as_ref());
     let figures = counts.service.clone().unwrap_or_default();
     let worst = figures.seed_of_longer_failover().or(counts.longest_outage.map(|(seed, _)| seed));
@@ -239,6 +250,7 @@ fn configuration(Part { terms, counts }: &Part) -> Configuration {
         settings: selection.options.overrides().into_iter().map(|it| (it.key, it.values.concat())).collect(),
         first_seed: terms.first,
         figures,
+        shared_startups: part.shared_startups(),
         worst: worst.map(|seed| from_seed(terms.name.as_ref(), terms.strategy, Side::Own, seed)),
     }
 }

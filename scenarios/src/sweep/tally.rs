@@ -1,14 +1,16 @@
 //! Adds up the runs of one scenario, seed by seed.
 
 use std::ops::{ControlFlow, Range};
+use std::sync::Arc;
 
-use shaketable_reports::{Nondeterminism, Notice, ServiceFigures, Side, Statistics};
-use shaketable_sim::protocol::internal::Outage;
-use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
+use shaketable_reports::{Column, Nondeterminism, Notice, ServiceFigures, Side, Statistics};
+use shaketable_sim::plan::sequence::SEQUENCE;
+use shaketable_sim::protocol::internal::{Bound, EvidenceCounter, Figures, Outage, RUNS_WITHOUT_WORKLOAD};
 use shaketable_sim::run::{Coverage, Verdict, Violation};
 use shaketable_sim::time::Span;
 use shaketable_verdicts::result::{CaseReplay, Comparison};
 
+use super::bounds::{self, Sample};
 use super::case_store::Cases;
 use super::causes::{self, CauseCount, Causes};
 use super::confirmation::deferred_signature;
@@ -31,6 +33,8 @@ pub(crate) struct Trial {
     pub(crate) right: Option<Attempt>,
     /// The statistics of the first run, if its nodes have any.
     pub(crate) statistics: Option<Statistics>,
+    /// Its figures, if the scenario has columns or bounds.
+    pub(crate) figures: Option<Arc<Figures>>,
     /// Its longest outage, if it has clients.
     pub(crate) outage: Option<Outage>,
     /// The service that those clients received.
@@ -45,6 +49,8 @@ pub(crate) struct Tally<'a> {
     terms: Terms,
     counts: Counts,
     single_seed: Option<SingleSeed>,
+    bounds: Vec<Bound>,
+    columns: Vec<Column>,
 }
 
 impl<'a> Tally<'a> {
@@ -52,7 +58,10 @@ impl<'a> Tally<'a> {
     pub(crate) fn new(scenario: &'a Scenario, seeds: &Range<u64>) -> Tally<'a> {
         let asked = seeds.end.saturating_sub(seeds.start);
         let terms = Terms::new(scenario, seeds.start, asked);
-        Tally { scenario, terms, counts: Counts::default(), single_seed: SingleSeed::of(scenario) }
+        let (bounds, columns) =
+            (scenario.counted_bounds(), scenario.plan.columns().iter().map(|name| Column::read(name)).collect());
+        let counts = Counts { samples: vec![Sample::default(); bounds.len()], ..Counts::default() };
+        Tally { scenario, terms, counts, single_seed: SingleSeed::of(scenario), bounds, columns }
     }
 
     /// Confirms a failure of programs, if it would become the example of its signature.
@@ -114,6 +123,12 @@ impl<'a> Tally<'a> {
         if let Some(service) = &trial.service {
             self.counts.service.get_or_insert_default().add(service);
         }
+        let figures = trial.figures.as_deref();
+        if let Some(figures) = figures.filter(|_| !self.columns.is_empty()) {
+            self.counts.service.get_or_insert_default().add_columns(&self.columns, figures);
+        }
+        let samples = Vec::from_iter(self.bounds.iter().map(|bound| Sample::of(bound, figures, &trial.own.run)));
+        bounds::add(&mut self.counts.samples, &samples);
         self.counts.note_outage(trial.outage.map(|outage| (trial.own.run.seed.0, outage)));
     }
 
@@ -129,7 +144,9 @@ impl<'a> Tally<'a> {
 
     /// Takes over the counts that an earlier process kept. Returns the number of their seeds.
     pub(crate) fn recall(&mut self, key: &str) -> u64 {
-        self.counts = journal::recall(key).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+        if let Some(counts) = journal::recall(key).and_then(|text| serde_json::from_str(text).ok()) {
+            self.counts = counts;
+        }
         self.counts.ran
     }
 
@@ -203,8 +220,8 @@ impl<'a> Tally<'a> {
             story: violation.story.clone(),
             faults: faults_to_show(self.scenario, violation, run),
             // The expected violation needs no file: the scenario and seed reproduce it as long as
-            // the scenario works as intended.
-            again: match is_sought {
+            // the scenario works as intended. A case has no sequence.
+            again: match is_sought || violation.check == SEQUENCE {
                 true => Reproduction::Command(from_seed(&self.scenario.path, self.scenario.strategy, side, seed)),
                 false => cases.keep(subject, run, &signature),
             },
@@ -227,10 +244,11 @@ impl<'a> Tally<'a> {
     }
 }
 
-/// Returns the operations that a passing run has completed. Without a workload, the run itself is
-/// the evidence.
+/// Returns the operations that a passing run has completed. Without a workload, or with a sequence,
+/// the run itself is the evidence.
 fn operations(coverage: &Coverage) -> u64 {
-    if coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD) { 1 } else { coverage.completed_ops }
+    let sequences = EvidenceCounter::SequenceCompleted.get(coverage);
+    if coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD) { 1 } else { coverage.completed_ops.max(sequences) }
 }
 
 fn with_side(side: Side, why: &str) -> String {

@@ -124,3 +124,23 @@ fn overtime_shows_its_progress_and_ends_on_a_signal() {
     assert!(has_progress && has_ended, "{status}\n{}", said());
     assert_eq!(status.code(), Some(130), "the run has no result");
 }
+
+#[test]
+fn large_values_add_no_keys_to_a_set_that_has_one() {
+    let project = project("one-set", "echo $1 >>/tmp/value", READ);
+    let set =
+        STORE.replace("keys = 1\n", "").replace("write =", "add =").replace("read.sh\"", "read.sh\", each = '\\d+'");
+    file(&project.0, "s.toml", &set.replace("[program]", "[program]\nlog.leader = 'leader'\nconsensus = true"));
+    let run = project.expect(&["run", "s.toml", "--strategy=auto", "--explain-seed=5"], 0);
+    assert!(run.contains("value-size") && !run.contains("keys = 16"), "{run}");
+}
+
+#[test]
+fn seeds_that_share_a_start_up_confirm_no_share() {
+    let project = project("shared", WRITE, READ);
+    let scenario =
+        STORE.replace("0..1", "0..6").replace("[program]", "[program]\nlog.ready = 'leader'\nstart = 'ready'");
+    let scenario = format!("columns = 'p50'\n{scenario}[expect]\nbounds = ['p50 <= 1s in 50%']");
+    assert_has(&project.run(&scenario, 4), &["the seeds share 1 start-up, so they are not independent"]);
+    project.run(&scenario.replace("[program]", "[program]\nseeds-per-startup = 1"), 0);
+}

@@ -102,3 +102,80 @@ fn a_hunt_gives_no_advice_about_the_faults_that_it_has_generated() {
     let report = project.expect(&["hunt", "s.toml", "--runs=16", "--from=0"], 0);
     assert!(!report.contains("was skipped"), "{report}");
 }
+
+/// Three nodes, in which n1 leads. `script` follows, with the node's name in `$1`.
+fn run_script(name: &str, script: &str, more: &str, code: i32) -> String {
+    let project = Project(folder(&format!("consensus-{name}")));
+    file(&project.0, "server.sh", &format!("[ $1 = n1 ] && echo leader 1\n{script}\nexec sleep 9999"));
+    let head = r#"
+        protocol = "program"
+        nodes = 3
+        duration = "10s"
+        seeds = "0..1"
+        [program]
+        command = "sh server.sh {name}"
+        consensus = true
+        log = { leader = '^leader (?<epoch>\d+)', applied = '^applied (?<index>\S+)' }
+    "#;
+    project.run(&format!("{head}{more}"), code)
+}
+
+#[test]
+fn members_must_reach_the_index_of_a_node_that_is_down_at_the_heal() {
+    let script = "[ $1 = n1 ] && echo applied 7 || echo applied 3";
+    let crash = "[[fault]]\ncrash = { node = 'n1', at = '2s', for = '100s' }";
+    assert_has(&run_script("down", script, crash, 1), &["liveness/catch-up"]);
+}
+
+#[test]
+fn only_replicas_report_an_index_and_it_must_be_a_number() {
+    let helper = "[program.groups.helper]\nnodes = 1\nrole = 'auxiliary'\ncommand = 'sh server.sh helper'";
+    run_script("auxiliary", "[ $1 = helper ] && echo applied 900 || echo applied 7", helper, 0);
+    assert_has(&run_script("hexadecimal", "echo applied 0x1f", "", 0), &["`applied` captured no decimal number"]);
+}
+
+#[test]
+fn test_commands_and_their_variables_list_only_the_members() {
+    let more = r#"
+        hosts = { each = "{name}" }
+        env.HOSTS = "{hosts}"
+        membership = { add = "true", remove = "true" }
+        test.after = "sh -c 'test {hosts}/$HOSTS = n1,n2/n1,n2'"
+        [expect]
+        every-fault-strikes = false
+        [[fault]]
+        reconfigure = { node = "n1", members = "not(n3)", at = "1s" }
+    "#;
+    run_script("lists", "echo applied 1", more, 0);
+}
+
+#[test]
+fn a_replaced_request_is_no_unfinished_change() {
+    let more = r#"
+        membership = { add = "true", remove = "sleep 1" }
+        [[fault]]
+        reconfigure = { node = "n1", members = "not(n3)", at = "1s" }
+        [[fault]]
+        reconfigure = { node = "n1", members = "all", at = "1500ms" }
+    "#;
+    let report = run_script("replaced", "echo applied 1", more, 0);
+    assert!(!report.contains("the end of a membership change"), "{report}");
+}
+
+#[test]
+fn a_hunt_lets_a_member_miss_everything_until_after_a_failover() {
+    let project = Project(folder("consensus-late-member"));
+    // A restart fails, so that the report shows the faults before it.
+    let script = "[ $1 = n1 ] && echo leader; [ -e /data/old ] && exit 1; : >/data/old; exec sleep 999999";
+    file(&project.0, "server.sh", script);
+    let scenario = r#"
+        protocol = "program"
+        nodes = 3
+        duration = "10s"
+        swarm.without = ["periodic", "blackouts", "crash-sites", "branches", "bursts", "triggers", "outages"]
+        program = { command = "sh server.sh {name}", log.leader = "^leader", test.after = "true" }
+    "#;
+    file(&project.0, "s.toml", scenario);
+    let report = project.expect(&["hunt", "s.toml", "--runs=8", "--from=0"], 1);
+    assert_has(&report, &["isolate n3 at 0s", "the pattern `late member`"]);
+}

@@ -1,7 +1,10 @@
 //! Tests that each word of a sweep's report is true of its seeds.
 
 mod bounds;
+mod columns;
 mod commands;
+mod sequences;
+mod shares;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -171,7 +174,8 @@ fn violations_and_hunts_count_skipped_faults_too() {
 #[test]
 fn a_hunt_samples_no_unsafe_quorums() {
     for protocol in ["ring", "paxos"] {
-        let scenario = format!("protocol = '{protocol}'\ncheck.beyond-assumptions = true");
+        // Some hunts exceed the limit on lost disks, which this key no longer excuses.
+        let scenario = format!("protocol = '{protocol}'\ncheck.beyond-assumptions = true\nswarm.without = 'disk-loss'");
         text(&project("safe-samples", &scenario), "hunt s.toml --from 0 --runs 40", 0);
     }
 }

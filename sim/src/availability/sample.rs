@@ -112,7 +112,7 @@ impl Waits {
         RunSample {
             time_under_load: self.time_under_load(history, until.unwrap_or(Instant::MAX)),
             succeeded: history.iter().filter_map(success).count() as u64,
-            failed: self.failed + self.dropped,
+            failed: self.clients.iter().map(|client| client.failed).sum::<u64>() + self.dropped,
             waits: &self.lengths,
             outage,
             is_timeout_bound: self.ending == Ending::Retry && is_about_timeout && !is_mostly_failover,

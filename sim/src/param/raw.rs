@@ -66,7 +66,8 @@ impl Raw {
         ParamError::new(self.at.clone(), message)
     }
 
-    pub(super) fn text(&self) -> Option<&str> {
+    #[doc(hidden)]
+    pub fn text(&self) -> Option<&str> {
         match &self.kind {
             RawKind::Text(text) => Some(text),
             _ => None,

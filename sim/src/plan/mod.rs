@@ -20,6 +20,8 @@ pub mod long_runs;
 mod params;
 #[doc(hidden)]
 pub mod safeguards;
+#[doc(hidden)]
+pub mod sequence;
 
 pub use params::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
 

@@ -29,9 +29,20 @@ pub const STORM: Key = Key { section: "limits", name: "storm", stored: "storm in
 pub const MAX_OUTAGE: Key = Key { section: "expect", name: "max-outage", stored: "max-outage in [expect]" };
 /// The highest latency that each percentile may have.
 pub const MAX_LATENCY: Key = Key { section: "expect", name: "max-latency", stored: "max-latency in [expect]" };
+/// Bounds on any figures, for every run or for a share of the seeds.
+pub const FIGURE_BOUNDS: Key = Key { section: "expect", name: "bounds", stored: "bounds in [expect]" };
 
-/// The bounds on the service to clients, each with the signature of its violation.
-pub const BOUNDS: [(Key, &str); 2] = [(MAX_OUTAGE, "liveness/outage"), (MAX_LATENCY, "liveness/latency")];
+/// The signature of a bound in [`FIGURE_BOUNDS`] that a run has missed.
+pub const BOUND: &str = "liveness/bound";
+/// The signature of one that too many seeds have missed. No single run has it.
+pub const SHARE: &str = "liveness/share";
+
+/// The keys with bounds, each with the signature of its violation.
+pub const BOUNDS: [(Key, &str); 3] =
+    [(MAX_OUTAGE, "liveness/outage"), (MAX_LATENCY, "liveness/latency"), (FIGURE_BOUNDS, BOUND)];
+
+/// The figures that the table of a sweep shows.
+pub const COLUMNS: Key = Key { section: "", name: "columns", stored: "columns of the table" };
 
 /// All other keys of this module.
 pub const KEYS: [Key; 3] = [ASSIGNMENT, EXTEND_TO, STORM];
@@ -41,9 +52,10 @@ pub const ROUND_ROBIN: &str = "round-robin";
 /// A value of [`ASSIGNMENT`].
 pub const RANDOM: &str = "random";
 
-/// Returns whether this name in the mix belongs to one of the [`KEYS`] or the [`BOUNDS`].
+/// Returns whether this name in the mix belongs to a key of this module, or to the sequence.
 pub fn is_stored(name: &str) -> bool {
-    KEYS.iter().any(|key| key.stored == name) || BOUNDS.iter().any(|(key, _)| key.stored == name)
+    let mut keys = KEYS.iter().chain(BOUNDS.iter().map(|(key, _)| key)).chain([&COLUMNS]);
+    keys.any(|key| key.stored == name) || name == super::sequence::STORED
 }
 
 impl ClientPlan {
@@ -64,6 +76,16 @@ impl Plan {
     #[doc(hidden)]
     pub fn remove_bounds(&mut self) {
         BOUNDS.iter().for_each(|(key, _)| self.clients.mix.remove(key.stored));
+    }
+
+    /// Returns the [`COLUMNS`] that the user has selected.
+    #[doc(hidden)]
+    pub fn columns(&self) -> &[String] {
+        if let Some(Value::Names(names)) = self.clients.mix.get(COLUMNS.stored) { names } else { &[] }
+    }
+
+    pub(crate) fn measures_figures(&self) -> bool {
+        self.has_bounds() || !self.columns().is_empty()
     }
 
     /// Returns the time after the heal until which a run that has not recovered continues.

@@ -21,6 +21,7 @@ pub use crate::evidence::{EvidenceCounter, Remark, RemarkClass, TO_REVIEW};
 pub use crate::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError, FaultHandler, RequestSelector};
 pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
 pub use crate::faults::protocols::{PROTOCOL_FAULTS, is_protocol_fault};
+pub use crate::figures::{Bound, Compliance, Figure, Figures, Invalid, Measurement, Scope, Unit, position, ratio};
 pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,
 };
@@ -83,6 +84,7 @@ pub static CHECKS: &[(&str, &str)] = &[
         "lease",
         "with `leases` in `[check]`: no leader would serve a read under its lease after a successor has committed",
     ),
+    ("sequence", "the events of `sequence` in `[expect]` occur in order, in every run"),
     ("panic", "no node panics"),
     ("runaway", "every handler and invariant returns within `compute` in `[limits]`, without a stack overflow"),
 ];

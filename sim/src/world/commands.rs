@@ -48,6 +48,9 @@ impl IssuedCommand {
 
 impl Core<'_> {
     pub(super) fn issue_command(&mut self, command: &Command, nodes: &[NodeId], planned: usize, injected: usize) {
+        if let Command::Reconfigure(wanted) = command {
+            self.measure_invitation(wanted);
+        }
         let index = self.commands.len();
         self.commands.push(IssuedCommand {
             command: command.clone(),
@@ -162,6 +165,9 @@ impl Core<'_> {
         let is_same = is_same && self.machines.iter().all(|machine| machine.observation.role != Role::Learner);
         let leads = self.machines[recipient.index()].observation.role == Role::Leader;
         if let Some((previous, _)) = previous {
+            // The operator of programs ends its step, and then follows the new request.
+            let is_replaced = self.hosted.is_some() && self.commands[previous].command != self.commands[index].command;
+            self.commands[previous].is_complete |= is_replaced;
             self.note_completion(previous);
         }
         self.commands[index].was_met = self.roles_match(wanted);

@@ -1,4 +1,4 @@
-//! Whether the cluster has a leader, for the failover times of a sweep. No verdict depends on it.
+//! Whether the cluster has a leader, for the failover times.
 
 use super::Core;
 use crate::id::NodeId;
@@ -11,6 +11,7 @@ impl Core<'_> {
     pub(super) fn update_leadership(&mut self) {
         let has_leader = NodeId::all(self.plan.nodes).any(|node| self.can_lead(node));
         self.waits.failovers.update(has_leader, self.now);
+        self.measure_returns();
     }
 
     /// Takes an operation that succeeded although no node seemed able to lead. A quorum can be less
@@ -27,9 +28,14 @@ impl Core<'_> {
     /// A paused, isolated or superseded node may still claim the role, but has to be replaced.
     fn can_lead(&self, node: NodeId) -> bool {
         let leader = &self.machines[node.index()];
-        if leader.observation.role != Role::Leader || leader.is_paused() {
-            return false;
-        }
+        leader.observation.role == Role::Leader
+            && !leader.is_paused()
+            && self.reaches_majority(node, leader.observation.epoch)
+    }
+
+    /// Returns whether a node has links to a majority of the voters, apart from those in a later
+    /// epoch than this.
+    pub(super) fn reaches_majority(&self, node: NodeId, epoch: u64) -> bool {
         let (mut voters, mut followers) = (0, 0);
         for (other, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
             let role = if machine.up { machine.observation.role } else { machine.last_role };
@@ -37,7 +43,7 @@ impl Core<'_> {
                 let is_linked =
                     other == node || (self.network.is_open(node, other) && self.network.is_open(other, node));
                 voters += 1;
-                followers += usize::from(is_linked && machine.observation.epoch <= leader.observation.epoch);
+                followers += usize::from(is_linked && machine.observation.epoch <= epoch);
             }
         }
         2 * followers > voters

@@ -141,6 +141,7 @@ pub(super) trait Nodes {
     fn highest_log_term(&self, node: NodeId) -> u64;
     fn has_partial_snapshot(&self, node: NodeId) -> bool;
     fn learners(&self, node: NodeId) -> Vec<NodeId>;
+    fn details(&self, node: NodeId) -> Vec<(&'static str, String)>;
     fn is_aborted(&self, node: NodeId) -> bool;
     fn is_restored(&self, node: NodeId) -> bool;
     fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>>;

@@ -80,7 +80,7 @@ fn rows_of(name: &str, table: &Table, rows: &[Vec<Cell>], link: &dyn Fn(&str) ->
     );
     for head in &table.heads {
         let number = if head.number { " class=\"number\"" } else { "" };
-        write!(text, "<th scope=\"col\"{number}>{}</th>", escaped(head.text)).expect(ANY);
+        write!(text, "<th scope=\"col\"{number}>{}</th>", escaped(&head.text)).expect(ANY);
     }
     text += "</tr></thead>\n<tbody>\n";
     for row in rows {

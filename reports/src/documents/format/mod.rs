@@ -87,7 +87,7 @@ pub(crate) struct Table {
 /// The heading of a column.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Head {
-    pub(crate) text: &'static str,
+    pub(crate) text: String,
     /// Whether the column has numbers, which are right-aligned.
     pub(crate) number: bool,
 }
@@ -162,8 +162,8 @@ impl Table {
     /// Makes a table with these headings. A `#` at the beginning marks a column of numbers.
     pub(crate) fn new<const COLUMNS: usize>(heads: [&'static str; COLUMNS]) -> Table {
         let head = |text: &'static str| match text.strip_prefix('#') {
-            Some(text) => Head { text, number: true },
-            None => Head { text, number: false },
+            Some(text) => Head { text: text.to_owned(), number: true },
+            None => Head { text: text.to_owned(), number: false },
         };
         Table { heads: heads.map(head).into(), rows: Vec::new() }
     }

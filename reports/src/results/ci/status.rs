@@ -1,5 +1,6 @@
 //! Whether a scenario has its properties.
 
+use shaketable_sim::plan::safeguards::SHARE;
 use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};
@@ -138,8 +139,9 @@ fn right(tested: &Tested) -> Option<Status> {
 
 fn failure(found: &Found, message: &str) -> Failure {
     let example = &found.example;
+    let extreme = if found.signature == SHARE { "worst" } else { "shortest" };
     let of =
-        if found.seeds == 1 { String::new() } else { format!(", the shortest of {}", counted(found.seeds, "seed")) };
+        if found.seeds == 1 { String::new() } else { format!(", the {extreme} of {}", counted(found.seeds, "seed")) };
     let at = if example.at > Instant::ZERO { format!(" at {}", example.at) } else { String::new() };
     let message = format!("{message}{at}, seed {}{of}", example.seed);
     let faults = example.faults.iter().map(|fault| format!("fault: {fault}"));

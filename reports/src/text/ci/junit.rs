@@ -93,7 +93,12 @@ fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
         for (name, (value, _)) in figures.filter(|(_, (value, _))| !value.is_empty()) {
             suite.add_property((name, value.as_str()));
         }
-        for note in service::notes(tested, &configuration.figures) {
+        for (name, (value, _)) in service::selected_cells(&configuration.figures) {
+            if !value.is_empty() && !service::HEADS.contains(&name.as_str()) {
+                suite.add_property((name, value));
+            }
+        }
+        for note in service::notes(tested, configuration) {
             suite.add_property(("note", note.as_str()));
         }
     }

@@ -228,6 +228,7 @@ pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Resu
 /// Reads the scenarios, and gives them the strategy of the hunt.
 fn load(paths: &[PathBuf], search: Option<Search>, output: &Output<'_>) -> Result<(Vec<Scenario>, Search), LoadError> {
     let mut scenarios = read_all(paths, &output.tables, stderr_style(output.look.color) == Style::Color)?;
+    scenarios.iter_mut().for_each(|scenario| scenario.plan.remove_sequence());
     let default = if scenarios.iter().all(|scenario| scenario.protocol.hosted) {
         Search::Guided
     } else if scenarios.iter().any(|scenario| scenario.freedom.is_minimal()) {

@@ -10,6 +10,7 @@ use std::time::Instant;
 use clap::Args;
 use serde_json::{Value, json};
 use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
@@ -28,8 +29,8 @@ use crate::output::junit::Junit;
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::{print, stderr_style, tell};
-use crate::scenario::files::{LoadError, read_all};
-use crate::scenario::load::parse_seeds;
+use crate::scenario::files::{LoadError, read_rows};
+use crate::scenario::load::{parse_seeds, select_columns};
 use crate::scenario::render::render_drawn;
 use crate::scenario::strategy::note_ignored_choices;
 use crate::scenario::tables::Tables;
@@ -79,6 +80,12 @@ pub(crate) struct Run {
     /// Run every seed twice, to detect nondeterminism [default: failing seeds and one in 64]
     #[arg(long)]
     pub(crate) twice: bool,
+
+    /// Show these figures in the table, such as `failover,max failover,p50:clients`
+    ///
+    /// `explain columns` describes their names. Replaces `columns` in the files.
+    #[arg(long, value_delimiter = ',', value_name = "FIGURES")]
+    pub(crate) columns: Vec<String>,
 
     /// Print the configuration that this seed generates, as a scenario file, without running it
     #[arg(long, conflicts_with_all = ["seeds", "seed", "function_coverage"], value_parser = number_in::<u64>(0..=u64::MAX - 1), value_name = "N")]
@@ -172,10 +179,19 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
         Ok(shard) => shard,
         Err(wrong) => return Ok(refuse(&LoadError::Wrong(wrong))),
     };
-    let mut scenarios = match read_all(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
-        Ok(scenarios) => scenarios,
+    let (mut scenarios, invalid_rows) = match read_rows(&args.paths, &tables, stderr_style(look.color) == Style::Color)
+    {
+        // A merge would not notice the missing rows.
+        Ok((_, invalid)) if !invalid.is_empty() && (shard.is_some() || args.explain_seed.is_some()) => {
+            return Ok(refuse(&LoadError::Wrong(invalid.join("\n"))));
+        }
+        Ok(read) => read,
         Err(trouble) => return Ok(refuse(&trouble)),
     };
+    invalid_rows.iter().for_each(|error| tell(&format!("{error}\n")));
+    if let Err(wrong) = select_columns(&mut scenarios, &args.columns) {
+        return Ok(refuse(&LoadError::Wrong(wrong)));
+    }
     scenarios.iter_mut().for_each(|scenario| scenario.strategy = args.strategy);
     scenarios.iter_mut().for_each(|scenario| scenario.twice |= args.twice);
     if let Some(seed) = args.explain_seed {
@@ -217,7 +233,11 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     cases.digests = args.digests.as_ref().map(|_| BTreeMap::new());
     let mut progress = Progress::new(look.progress, look.quiet);
     progress.begin(&announced(&tasks));
-    let swept = limits::count_within(args, &tasks, &mut cases, &mut progress);
+    let mut swept = limits::count_within(args, &tasks, &mut cases, &mut progress);
+    for part in swept.parts.iter_mut().filter(|_| !invalid_rows.is_empty()) {
+        let (reason, remedy) = ("the invalid rows of the comparison", "correct the values of `--set`");
+        Remark::new(RemarkClass::Gap, "invalid-rows", reason, remedy).add_to(&mut part.counts.coverage);
+    }
     let (checklist, parts) = (checklist(&swept.parts), swept.parts.clone());
     let mut summary = swept.judge(&mut cases);
     progress.finish();
@@ -237,15 +257,19 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
         own.map(|scenario| scenario.text.clone()).unwrap_or_default()
     };
     let exit = args.junit.write(summary.exit(), &|| checklist.ci_junit(&as_ci(&parts, &summary, &text)));
-    let exit = if args.functions.write() { exit } else { exit.or(Exit::Usage) };
-    report(
+    let exit = if args.functions.write() && invalid_rows.is_empty() { exit } else { exit.or(Exit::Usage) };
+    let exit = report(
         (&summary, &checklist),
         Some(pace),
         (&args.report, collector, &parts),
         (args.format, &args.details),
         look,
         exit,
-    )
+    )?;
+    if !invalid_rows.is_empty() {
+        tell("error: some rows of the comparison are invalid, and did not run; see above\n");
+    }
+    Ok(exit)
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

@@ -114,7 +114,7 @@ pub(super) fn shrink(args: &Shrink, look: &Look, tables: &Tables) -> io::Result<
     };
     let wanted =
         Wanted { seed: args.which.seed, to: args.to.clone(), budget: budget(args, interrupt::handle_by_cancelling()) };
-    let read = read(path, tables, color).and_then(|scenario| scenario.by(args.which.strategy));
+    let read = read(path, tables, color).and_then(|scenario| scenario.without_sequence().by(args.which.strategy));
     let done = read.and_then(|scenario| shrink_one(scenario, wanted, look, tables));
     let report = match done {
         Ok(report) => report,

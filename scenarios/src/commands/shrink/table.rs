@@ -37,7 +37,7 @@ const OUT: &str = "shaketable-out/shrunk";
 /// If it cannot be printed.
 pub(super) fn table(args: &Shrink, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let scenarios = match read_all(&args.paths, tables, stderr_style(look.color) == Style::Color) {
-        Ok(scenarios) => scenarios,
+        Ok(scenarios) => Vec::from_iter(scenarios.into_iter().map(Scenario::without_sequence)),
         Err(trouble) => return Ok(refuse(&trouble)),
     };
     let stop = interrupt::handle();

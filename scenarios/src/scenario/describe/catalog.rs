@@ -139,6 +139,7 @@ impl Catalog {
         let defaults = protocol.check_defaults.iter().map(|(key, value)| format!("{key} = {value}"));
         meaning
             .paragraph(format!("Notation: {}", protocol.notation))
+            .enumeration("Message types", protocol.messages.iter().map(|kind| (*kind).to_owned()).collect())
             .enumeration("Modes that hunts sample", protocol.hunt.modes.iter().map(|it| it.name.to_owned()).collect())
             .enumeration("Defaults of `[check]`", defaults.collect())
             .keys(&format!("Keys of `[{name}]`"), protocol.params)

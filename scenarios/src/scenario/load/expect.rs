@@ -6,7 +6,8 @@ use std::ops::Range;
 use shaketable_sim::param::{Args, Param, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
-use shaketable_sim::plan::safeguards::BOUNDS;
+use shaketable_sim::plan::safeguards::{BOUNDS, SHARE};
+use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::{PROPERTY_CHECKS, split_property};
 use shaketable_verdicts::fix::{Doubt, FailureRate};
 
@@ -52,7 +53,9 @@ impl Parser<'_> {
     fn add_bounds(&mut self, args: &Args, plan: &mut Plan) {
         for (key, _) in BOUNDS {
             let Some((value, raw)) = args.get(key.name).zip(self.key_in(key.section, key.name)) else { continue };
-            if self.runtime.driver() != Driver::Clients {
+            if *value == Value::Names(Vec::new()) {
+                continue;
+            } else if self.runtime.driver() != Driver::Clients {
                 self.error(
                     raw.error(format!("`{}` needs the operations of clients", key.name)).help("let a test check it"),
                 );
@@ -87,7 +90,11 @@ impl Parser<'_> {
     fn expectation(&mut self, protocol: Option<&'static ProtocolType>) -> (Args, Vec<(&'static str, u64)>) {
         let mut written = self.table_or_empty("expect");
         let reach = match &mut written.kind {
-            RawKind::Table(entries) => entries.extract_if(.., |entry| entry.key == "reach").next(),
+            RawKind::Table(entries) => {
+                // No shape describes a list of tables, so `observations` reads it.
+                entries.retain(|entry| entry.key != SEQUENCE);
+                entries.extract_if(.., |entry| entry.key == "reach").next()
+            }
             _ => None,
         };
         let args = self.table("expect", &[EXPECT], &written);
@@ -240,6 +247,11 @@ impl Parser<'_> {
             Some((check, property)) => (check, Some(property)),
             None => (signature, None),
         };
+        if signature == SHARE {
+            return self.error(
+                raw.error("no single seed violates a share").help("expect `liveness/bound`, and omit the share"),
+            );
+        }
         let properties = || protocol.properties.iter().map(|property| property.name);
         let known = match (check, property) {
             _ if self.is_property(signature) => true,
@@ -285,6 +297,7 @@ impl Parser<'_> {
             ("liveness", _) => {
                 BOUNDS.iter().all(|(key, own)| *own != signature || self.key_in(key.section, key.name).is_some())
             }
+            (SEQUENCE, _) => self.key_in("expect", SEQUENCE).is_some(),
             ("lease", _) => sections.check.get("leases") == Some(&Value::Flag(true)),
             _ => disabled(sections).iter().all(|name| name != signature),
         };

@@ -273,7 +273,7 @@ impl Parser<'_> {
     /// Reports a message type that the protocol does not have. A custom protocol may declare only
     /// some of its types, so only a misspelling of those is an error. A saved case must load as it
     /// was written. The name may begin with `prefix`.
-    fn validate_message(&mut self, raw: &Raw, prefix: &str, sections: &Sections) {
+    pub(super) fn validate_message(&mut self, raw: &Raw, prefix: &str, sections: &Sections) {
         let (RawKind::Text(name), Some(protocol), None) = (&raw.kind, sections.protocol, self.root.get("recorded"))
         else {
             return;

@@ -32,6 +32,7 @@ mod hints;
 mod implied;
 mod level;
 mod minimal;
+mod observations;
 mod overrides;
 mod program;
 pub(super) mod raw;
@@ -47,6 +48,7 @@ mod variables;
 pub(crate) use compose::build::{build_images, check_images};
 pub(crate) use diagnostics::Diagnostics;
 pub(crate) use implied::{application_in, is_compose, is_saved_case, is_scenario, uses_compose};
+pub(crate) use observations::select_columns;
 pub(crate) use seeds::parse_seeds;
 
 /// Reads a scenario, or a Compose file as a scenario.
@@ -131,6 +133,7 @@ impl Parser<'_> {
         let recorded = self.recorded(expected.as_ref().map(|(_, seeds)| seeds));
         let ((protocol, bug), mut plan) = (what?, plan?);
         plan.faults = faults;
+        self.observations(&sections, protocol, &mut plan);
         let workload = workload?;
         let script = sections.script(workload);
         self.leave_time_to_recover(&mut plan, &|plan| {

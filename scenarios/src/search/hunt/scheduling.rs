@@ -6,7 +6,7 @@
 //! - The order depends only on counts, so it is the same every time.
 
 use shaketable_sim::plan::safeguards::BOUNDS;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Bound, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 use shaketable_verdicts::classes::Classes;
@@ -86,11 +86,20 @@ impl Lane {
             let remedy = "resume the hunt with a larger budget";
             Remark::new(RemarkClass::Gap, Remark::NO_RUNS, "no run has ended", remedy).add_to(&mut coverage);
         }
-        for (key, _) in BOUNDS.iter().filter(|_| scenario.strategy != Strategy::File) {
-            if scenario.plan.clients.mix.get(key.stored).is_some() {
-                let reason = format!("`{}` in [expect], which applies only to the scenario's own faults", key.name);
-                Remark::new(RemarkClass::Gap, "untested-bound", &reason, "check it with `run`").add_to(&mut coverage);
-            }
+        let is_generated = scenario.strategy != Strategy::File;
+        let bounds =
+            BOUNDS.iter().filter(|(key, _)| is_generated && scenario.plan.clients.mix.get(key.stored).is_some());
+        let sequence = scenario.freedom.states("expect.sequence").then_some("sequence");
+        let mut reasons = Vec::from_iter(
+            bounds
+                .map(|(key, _)| key.name)
+                .chain(sequence)
+                .map(|key| format!("`{key}` in [expect], which applies only to the scenario's own faults")),
+        );
+        let has_share = !is_generated && Bound::stated(&scenario.plan).iter().any(|bound| bound.share.is_some());
+        reasons.extend(has_share.then(|| "the shares of `bounds` in [expect]".to_owned()));
+        for reason in reasons {
+            Remark::new(RemarkClass::Gap, "untested-bound", &reason, "check it with `run`").add_to(&mut coverage);
         }
         if let Some(requirements) = Requirements::of(scenario) {
             // With the stated faults, these are the runs of a sweep, and need the same evidence.

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use shaketable_sim::history::Outcome;
-use shaketable_sim::plan::safeguards::BOUNDS;
+use shaketable_sim::plan::safeguards::{BOUND, BOUNDS};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::Instant;
 
@@ -25,7 +25,8 @@ pub(super) struct LongWait {
 impl LongWait {
     /// Returns `None` for any other failure.
     pub(super) fn of(signature: &str, run: &Run<AnyService>) -> Option<LongWait> {
-        let is_wait = signature == "liveness/service" || BOUNDS.iter().any(|(_, bound)| signature == *bound);
+        let is_bound = signature != BOUND && BOUNDS.iter().any(|(_, bound)| signature == *bound);
+        let is_wait = signature == "liveness/service" || is_bound;
         let last_fault = run.applied.iter().map(|fault| fault.at).max();
         let violated_after = run.applied.iter().map(|fault| fault.at).filter(|at| Some(*at) < violated_at(run)).max();
         is_wait.then(|| LongWait { violated_after, served_after: last_fault.filter(|at| serves_after(run, *at)) })

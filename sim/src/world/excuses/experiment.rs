@@ -10,6 +10,7 @@ use std::panic::{self, AssertUnwindSafe};
 use crate::faults::hosted::HOSTED_FAULTS;
 use crate::faults::protocols::PROTOCOL_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
+use crate::figures::check_bounds;
 use crate::outcome::{ClockSuspect, Diagnosis, Outcome};
 use crate::param::Value;
 use crate::plan::Plan;
@@ -180,11 +181,14 @@ impl<S: Spec> Blueprint<'_, S> {
             Verdict::Pass | Verdict::AssumptionExceeded(_) => Verdict::AssumptionExceeded(why),
         };
         let (waits, dropped_commands) = (first.diagnosis.waits.take(), take(&mut first.diagnosis.dropped_commands));
-        if let Some(exceeded) = waits.as_ref().and_then(|waits| waits.check(&plan, first.run.end)) {
+        let figures = first.diagnosis.figures.take();
+        let measured = figures.as_ref().zip(waits.as_ref());
+        if let Some(exceeded) = measured.and_then(|(figures, waits)| check_bounds(&plan, figures, waits, first.run.end))
+        {
             first.run.verdict = Verdict::Violation(exceeded);
         }
         (first.panic, first.diagnosis) =
-            (None, Diagnosis { repetitions, waits, dropped_commands, ..Diagnosis::default() });
+            (None, Diagnosis { repetitions, waits, figures, dropped_commands, ..Diagnosis::default() });
         (first, None)
     }
 }
@@ -225,5 +229,7 @@ fn remedied(plan: &Plan, injected: &[InjectedFault], remedies: &[Remedy]) -> Pla
             Remedy::LimitBaseDrift(limit) => clock.drift = limit,
         }
     }
-    Plan { faults: faults.into_iter().flatten().collect(), clock, ..plan.clone() }
+    let mut plan = Plan { faults: faults.into_iter().flatten().collect(), clock, ..plan.clone() };
+    plan.remove_sequence();
+    plan
 }

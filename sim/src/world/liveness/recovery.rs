@@ -136,7 +136,7 @@ impl Core<'_> {
 
     /// Returns the learners of the latest leader. A learner may not know that it is one, or that it
     /// has been removed, so its own role proves nothing.
-    fn learners(&self) -> Vec<NodeId> {
+    pub(in crate::world) fn learners(&self) -> Vec<NodeId> {
         let machines = NodeId::all(self.plan.nodes).zip(&self.machines);
         let leaders = machines.filter(|(_, machine)| machine.up && machine.observation.role == Role::Leader);
         let latest = leaders.max_by_key(|(_, machine)| machine.observation.epoch);

@@ -322,6 +322,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         self.processes[node.index()].state.as_deref().map(N::learners).unwrap_or_default()
     }
 
+    fn details(&self, node: NodeId) -> Vec<(&'static str, String)> {
+        self.processes[node.index()].state.as_deref().map(N::details).unwrap_or_default()
+    }
+
     fn highest_log_term(&self, node: NodeId) -> u64 {
         self.processes[node.index()].state.as_deref().map_or(0, N::highest_log_term)
     }

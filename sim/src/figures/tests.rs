@@ -1,0 +1,60 @@
+use super::Compliance::{Met, Missed, Undecided};
+use super::*;
+use crate::id::{ClientId, NodeId};
+
+fn bound(text: &str) -> Bound {
+    Bound::read(text).expect("a bound")
+}
+
+#[test]
+fn a_bound_takes_the_worst_of_the_selected_values() {
+    let (mut figures, client) = (Figures::default(), |index| Some(Endpoint::Client(ClientId::at(index))));
+    figures.set("ops/s", None, 3_000);
+    figures.set("ops/s", client(0), 2_500);
+    figures.set("ops/s", client(1), 500);
+    let excess = |text| bound(text).judge(&figures);
+    assert_eq!(
+        ["ops/s >= 3", "ops/s:c1 >= 2.5", "ops/s:clients ≥ 0.6"].map(excess),
+        [Some(Met), Some(Met), Some(Missed(100))]
+    );
+    assert_eq!(["ops/s <= 2.999", "ops/s:c3 >= 1", "failover <= 1s"].map(excess), [Some(Missed(1)), None, None]);
+}
+
+#[test]
+fn an_unfinished_wait_can_miss_an_upper_bound_but_not_meet_it() {
+    let mut figures = Figures::default();
+    figures.raise("catch-up", Endpoint::Node(NodeId::at(0)), Measurement { value: 10, is_lower_bound: true });
+    let all = ["catch-up <= 9ns", "catch-up <= 10ns", "catch-up >= 10ns", "catch-up >= 11ns"];
+    assert_eq!(all.map(|text| bound(text).judge(&figures)), [Missed(1), Undecided, Met, Undecided].map(Some));
+    figures.raise("catch-up", Endpoint::Node(NodeId::at(1)), 20.into());
+    assert_eq!(
+        ["catch-up <= 1s", "catch-up:nodes <= 1s"].map(|text| bound(text).judge(&figures)),
+        [Some(Undecided); 2]
+    );
+}
+
+#[test]
+fn the_smallest_sample_is_that_of_a_confidence_of_95_percent() {
+    // Each is ln 0.05 / ln share, rounded up.
+    let smallest = |share| bound(&format!("lag <= 0 in {share}")).smallest_sample();
+    assert_eq!(["1%", "50%", "90%", "95%", "99%", "99.9%", "100%"].map(smallest), [1, 5, 29, 59, 299, 2_995, 1]);
+}
+
+#[test]
+fn a_small_sample_breaks_a_share_only_if_more_seeds_could_not_repair_it() {
+    let bound = bound("lag <= 0 in 99%");
+    let samples = [(2, 10), (3, 10), (3, 300), (4, 300)];
+    assert_eq!(samples.map(|(misses, seeds)| bound.is_broken_by(misses, seeds)), [false, true, false, true]);
+}
+
+#[test]
+fn malformed_bounds_and_unknown_figures_are_rejected() {
+    for text in
+        ["lag < 1", "lag <= 1s", "outage <= 5", "ops/s >= 1.2345", "lag <= 1 in 0%", "lag <= 1 in most", "lag <="]
+    {
+        assert!(Bound::read(text).is_err(), "{text}");
+    }
+    let is_valid = |text| Figure::read(text).validate(&[Milestone { name: "own", doc: "" }], 3, 2).is_ok();
+    assert!(["p50:c2", "own:nodes", "syncs", "lag:n3"].into_iter().all(is_valid));
+    assert!(!["p50:c3", "p50:n1", "syncs:nodes", "lag:n4", "lag:leader", "other"].into_iter().any(is_valid));
+}

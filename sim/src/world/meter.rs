@@ -1,0 +1,158 @@
+//! Measures the figures of each node, if the plan has columns or bounds. It only observes the run.
+
+use super::Core;
+use crate::figures::{Figures, Measurement, ratio};
+use crate::id::{Endpoint, NodeId};
+use crate::node::Role;
+use crate::spec::Spec;
+use crate::time::Instant;
+
+/// The counters that nodes have besides their milestones.
+const COUNTERS: [&str; 3] = ["leader-changes", "elections", "crashes"];
+
+#[derive(Clone)]
+pub(super) struct Meter {
+    figures: Figures,
+    members: Vec<Member>,
+}
+
+#[derive(Clone, Default)]
+struct Member {
+    /// Whether it could follow the log at the last change of a role or a fault.
+    is_present: bool,
+    /// Whether the latest membership change lists it. A joiner may learn its role only at the end.
+    is_invited: bool,
+    /// While it catches up: the time of its return, and the entries that were committed by then.
+    backlog: Option<(Instant, u64)>,
+}
+
+impl Meter {
+    pub(super) fn new(nodes: usize) -> Meter {
+        Meter { figures: Figures::default(), members: vec![Member::default(); nodes] }
+    }
+}
+
+impl Core<'_> {
+    /// Adds one to a counter of a node.
+    #[inline]
+    pub(super) fn count_for(&mut self, node: NodeId, name: &'static str) {
+        if let Some(meter) = self.meter.as_mut().filter(|_| node.index() < self.plan.nodes) {
+            meter.figures.add(name, Some(Endpoint::Node(node)), 1);
+        }
+    }
+
+    pub(super) fn measure_invitation(&mut self, wanted: &[NodeId]) {
+        let Some(meter) = &mut self.meter else { return };
+        NodeId::all(self.plan.nodes).for_each(|node| meter.members[node.index()].is_invited = wanted.contains(&node));
+        self.measure_returns();
+    }
+
+    /// Starts the catch-up of each node that has restarted, resumed, reconnected or joined.
+    pub(super) fn measure_returns(&mut self) {
+        let Some(mut meter) = self.meter.take() else { return };
+        for (node, member) in NodeId::all(self.plan.nodes).zip(&mut meter.members) {
+            let is_present = self.can_follow(node, member.is_invited);
+            if std::mem::replace(&mut member.is_present, is_present) != is_present {
+                member.backlog = (is_present && self.coverage.commits > 0).then_some((self.now, self.coverage.commits));
+            }
+        }
+        self.meter = Some(meter);
+        NodeId::all(self.plan.nodes).for_each(|node| self.measure_progress(node));
+    }
+
+    fn can_follow(&self, node: NodeId, is_invited: bool) -> bool {
+        let machine = &self.machines[node.index()];
+        let is_member = match machine.observation.role {
+            Role::Leader | Role::Candidate | Role::Follower | Role::Learner => true,
+            Role::Outsider => is_invited,
+            Role::Peer | Role::Faulty => false,
+        };
+        machine.up && !machine.is_paused() && is_member && self.reaches_majority(node, u64::MAX)
+    }
+
+    /// Ends the catch-up of a node if it has applied its backlog.
+    #[inline]
+    pub(super) fn measure_progress(&mut self, node: NodeId) {
+        let Some(meter) = &mut self.meter else { return };
+        let applied = self.machines[node.index()].observation.applied;
+        let member = meter.members.get_mut(node.index());
+        if let Some((since, _)) = member.and_then(|it| it.backlog.take_if(|(_, entries)| applied >= *entries)) {
+            meter.figures.raise("catch-up", Endpoint::Node(node), self.now.since(since).into());
+        }
+    }
+
+    /// Reads the numbers of keys from a node whose process or run is about to end. It counts the
+    /// received keys from its start.
+    pub(super) fn measure_keys(&mut self, node: NodeId) {
+        let (Some(meter), Some(nodes)) = (&mut self.meter, &self.nodes) else { return };
+        let of = Some(Endpoint::Node(node));
+        for (name, text) in nodes.details(node) {
+            match (name, text.parse::<u64>()) {
+                ("stored-keys", Ok(count)) => meter.figures.set("keys-stored", of, count),
+                ("keys-received", Ok(count)) => {
+                    [of, None].into_iter().for_each(|of| meter.figures.add("keys-moved", of, count))
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the members that run, each with the committed entries that it has not applied.
+    fn lags(&self) -> Vec<(NodeId, u64)> {
+        // After a panic, there are no nodes to ask for the members.
+        if self.nodes.is_none() || self.coverage.commits == 0 {
+            return Vec::new();
+        }
+        let (views, learners) = (self.membership_views(), self.learners());
+        let members = NodeId::all(self.plan.nodes).filter(|node| views.all_include(*node) || learners.contains(node));
+        let states = members.map(|node| (node, &self.machines[node.index()]));
+        let running = states.filter(|(_, machine)| machine.up && machine.observation.role != Role::Peer);
+        running
+            .map(|(node, machine)| (node, self.coverage.commits.saturating_sub(machine.observation.applied)))
+            .collect()
+    }
+
+    /// Returns the most keys on a member, in thousandths of their mean.
+    fn imbalance(&self, figures: &Figures) -> Option<u64> {
+        let is_member = |node: &NodeId| self.machines[node.index()].observation.role != Role::Outsider;
+        let members = NodeId::all(self.plan.nodes).filter(is_member).map(Endpoint::Node);
+        let counts = Vec::from_iter(members.filter_map(|node| Some(figures.get("keys-stored", node)?.value)));
+        ratio(counts.iter().max()? * counts.len() as u64, counts.iter().sum(), 1_000)
+    }
+
+    /// Returns the figures of a run that has ended at `end`, if it measures them.
+    pub(super) fn take_figures<S: Spec>(&mut self, end: Instant) -> Option<Figures> {
+        self.meter.as_ref()?;
+        let running = Vec::from_iter(NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up));
+        running.into_iter().for_each(|node| self.measure_keys(node));
+        let Meter { mut figures, members } = *self.meter.take()?;
+        for (name, count) in self.coverage.named() {
+            figures.set(name.to_owned(), None, count);
+        }
+        for (node, member) in NodeId::all(self.plan.nodes).map(Endpoint::Node).zip(members) {
+            let milestones = self.traits.milestones.iter().map(|milestone| milestone.name);
+            milestones
+                .chain(COUNTERS)
+                .chain(["messages-sent", "requests"])
+                .for_each(|name| figures.add(name, Some(node), 0));
+            if let Some((since, _)) = member.backlog {
+                figures.raise(
+                    "catch-up",
+                    node,
+                    Measurement { value: end.since(since).as_nanos(), is_lower_bound: true },
+                );
+            }
+            figures.get("keys-stored", node).into_iter().for_each(|count| figures.raise("keys-stored", node, count));
+        }
+        self.lags().into_iter().for_each(|(node, lag)| figures.raise("lag", Endpoint::Node(node), lag.into()));
+        for sent in self.network.sent() {
+            figures.add("messages-sent", Some(sent.from), sent.count);
+            if matches!(sent.from, Endpoint::Client(_)) {
+                [Some(sent.to), None].into_iter().for_each(|of| figures.add("requests", of, sent.count));
+            }
+        }
+        self.imbalance(&figures).into_iter().for_each(|value| figures.set("imbalance", None, value));
+        self.waits.add_figures(&mut figures, self.history::<S>(), (self.plan.clients.until(), end));
+        Some(figures)
+    }
+}
