@@ -165,8 +165,10 @@ fn a_replaced_request_is_no_unfinished_change() {
 #[test]
 fn a_hunt_lets_a_member_miss_everything_until_after_a_failover() {
     let project = Project(folder("consensus-late-member"));
-    // A restart fails, so that the report shows the faults before it.
-    let script = "[ $1 = n1 ] && echo leader; [ -e /data/old ] && exit 1; : >/data/old; exec sleep 999999";
+    // n3 fails if its first connection gets no response, not even a refusal, until after 3 s.
+    let script = "[ $1 = n1 ] && echo leader\n\
+                  [ $1 = n3 ] && sleep 0.1 && { timeout 3 bash -c '</dev/tcp/n1/1'; [ $? = 124 ] && exit 1; }\n\
+                  exec sleep 999999";
     file(&project.0, "server.sh", script);
     let scenario = r#"
         protocol = "program"
@@ -177,5 +179,5 @@ fn a_hunt_lets_a_member_miss_everything_until_after_a_failover() {
     "#;
     file(&project.0, "s.toml", scenario);
     let report = project.expect(&["hunt", "s.toml", "--runs=8", "--from=0"], 1);
-    assert_has(&report, &["isolate n3 at 0s", "the pattern `late member`"]);
+    assert_has(&report, &["at = \"1ns\"", "1 failed (late member)"]);
 }

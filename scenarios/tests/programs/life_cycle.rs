@@ -60,7 +60,7 @@ fn a_failure_after_the_start_up_replays_and_records_the_execution_model() {
 
     // A case of the first model has no version, and its seed gives another run.
     let text = fs::read_to_string(&case).expect("text");
-    let old = text.lines().filter(|line| *line != "execution-model = 6");
+    let old = text.lines().filter(|line| *line != "execution-model = 7");
     let old: Vec<_> =
         old.map(|line| if line.starts_with("digest") { "digest = \"0123456789abcdef\"" } else { line }).collect();
     fs::write(&case, old.join("\n")).expect("a file");

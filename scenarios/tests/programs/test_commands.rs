@@ -289,7 +289,7 @@ fn mistakes_are_explained() {
         ("templates = 't'\n[clients]\nscript = ['c5 0s run t/anytime_a 1']", "cannot run as `c5`"),
         ("after = 'true'\nconcurrency = 2", "applies to templates"),
         ("after = 'true'\nservice = 'db'", "unknown group `db`"),
-        ("after = 'true'\n[clients]\ncommand = 'cat'", "replace the clients"),
+        ("during = 'true'\n[clients]\ncommand = 'cat'", "only `after` can follow the clients"),
         ("after = 'true'\n[clients]\ncount = 2", "does not apply to test commands"),
         ("after = 'true'\n[check]\nlevel = 'causal'", "applies to clients"),
     ] {

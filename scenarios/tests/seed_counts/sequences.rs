@@ -99,7 +99,7 @@ fn a_sequence_only_observes_and_other_faults_ignore_it() {
     assert!(digest("").is_string() && digest("") == digest(" --set=expect.sequence=[]"));
     assert_eq!(check(&row(&directory, "run s.toml --strategy=pct"), "sequence")["result"], "not-checked");
     assert_has(&text(&directory, "shrink s.toml --seed=0", 2), &["does not fail", "ignores `sequence`"]);
-    assert_has(&text(&directory, "hunt s.toml --strategy=file --runs=3 --from=0", 0), &["`sequence` in [expect]"]);
+    assert_has(&text(&directory, "hunt s.toml --strategy=file --runs=3 --from=0", 4), &["`sequence` in [expect]"]);
     // The case of another violation neither has the sequence nor needs it.
     let failed = row(
         &directory,
