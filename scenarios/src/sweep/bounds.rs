@@ -1,63 +1,13 @@
-//! Counts the seeds that meet each of the `bounds` in `[expect]`, and judges their share.
+//! Judges the `bounds` in `[expect]` by the seeds that have met them.
 
-use serde::{Deserialize, Serialize};
 use shaketable_reports::{Side, counted, grouped};
 use shaketable_sim::plan::safeguards::{BOUND, SHARE};
-use shaketable_sim::protocol::internal::{Bound, Compliance, Figures, Remark, RemarkClass};
-use shaketable_sim::run::Run;
+use shaketable_sim::protocol::internal::{Bound, Remark, RemarkClass};
 use shaketable_sim::time::Instant;
 
 use super::counts::{Part, ViolatingRun, ViolationGroup};
-use super::hex;
+use super::samples::{Miss, Sample};
 use crate::execution::reproduce::{Reproduction, from_seed};
-use crate::registry::AnyService;
-
-/// The seeds that have the figure of one bound.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) struct Sample {
-    pub(super) seeds: u64,
-    pub(super) misses: u64,
-    /// Those that have ended during a wait that was still within the limit.
-    pub(super) undecided: u64,
-    /// The first of those that miss it by the most.
-    worst: Option<Miss>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Miss {
-    excess: u64,
-    seed: u64,
-    #[serde(with = "hex")]
-    digest: u64,
-    events: u64,
-}
-
-impl Sample {
-    pub(super) fn of(bound: &Bound, figures: Option<&Figures>, run: &Run<AnyService>) -> Sample {
-        let met = Sample { seeds: 1, ..Sample::default() };
-        match figures.and_then(|figures| bound.judge(figures)) {
-            None => Sample::default(),
-            Some(Compliance::Met) => met,
-            Some(Compliance::Undecided) => Sample { undecided: 1, ..met },
-            Some(Compliance::Missed(excess)) => {
-                let worst = Miss { excess, seed: run.seed.0, digest: run.digest, events: run.coverage.events };
-                Sample { misses: 1, worst: Some(worst), ..met }
-            }
-        }
-    }
-}
-
-/// Adds the samples of later seeds.
-pub(super) fn add(samples: &mut Vec<Sample>, later: &[Sample]) {
-    samples.resize(samples.len().max(later.len()), Sample::default());
-    for (sample, later) in samples.iter_mut().zip(later) {
-        (sample.seeds, sample.misses) = (sample.seeds + later.seeds, sample.misses + later.misses);
-        sample.undecided += later.undecided;
-        sample.worst = later.worst.into_iter().chain(sample.worst).max_by_key(|miss| miss.excess);
-    }
-}
 
 impl Part {
     /// Returns each bound with its sample. A single seed is judged like its replay, without them.

@@ -23,11 +23,11 @@ use crate::execution::reproduce::Reproduction;
 use crate::execution::run_once::Subject;
 use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario, Strategy};
-use crate::sweep::bounds::{self, Sample};
 use crate::sweep::case_store::Cases;
 use crate::sweep::causes::{self, Causes};
 use crate::sweep::first_runs::FirstRuns;
 use crate::sweep::hex;
+use crate::sweep::samples::{self, Sample};
 
 /// A scenario's seeds, and the terms by which its runs are judged.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -326,7 +326,7 @@ impl Counts {
         add_later(&mut self.exceeded, later.exceeded, |known, more| known.seeds += more.seeds);
         add_later(&mut self.wavering, later.wavering, |known, more| known.seeds += more.seeds);
         self.note_outage(later.longest_outage);
-        bounds::add(&mut self.samples, &later.samples);
+        samples::add(&mut self.samples, &later.samples);
     }
 
     pub(crate) fn note_outage(&mut self, later: Option<(u64, Outage)>) {

@@ -7,6 +7,7 @@ pub(crate) mod confirmation;
 pub(crate) mod counts;
 pub(crate) mod first_runs;
 mod hex;
+mod samples;
 pub(crate) mod shards;
 pub(crate) mod single_seed;
 mod tally;

@@ -10,11 +10,11 @@ use shaketable_sim::run::{Coverage, Verdict, Violation};
 use shaketable_sim::time::Span;
 use shaketable_verdicts::result::{CaseReplay, Comparison};
 
-use super::bounds::{self, Sample};
 use super::case_store::Cases;
 use super::causes::{self, CauseCount, Causes};
 use super::confirmation::deferred_signature;
 use super::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
+use super::samples::{self, Sample};
 use super::single_seed::{SingleSeed, count_skipped_faults};
 use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::{Reproduction, from_seed};
@@ -128,7 +128,7 @@ impl<'a> Tally<'a> {
             self.counts.service.get_or_insert_default().add_columns(&self.columns, figures);
         }
         let samples = Vec::from_iter(self.bounds.iter().map(|bound| Sample::of(bound, figures, &trial.own.run)));
-        bounds::add(&mut self.counts.samples, &samples);
+        samples::add(&mut self.counts.samples, &samples);
         self.counts.note_outage(trial.outage.map(|outage| (trial.own.run.seed.0, outage)));
     }
 
