@@ -109,6 +109,14 @@ pub(in crate::programs) enum Feature {
     SharedBackoff,
     /// Generated runs end at their first wrong response.
     EarlyVerdicts,
+    /// Suites run serially, and their runners report each test when it ends.
+    StreamedResults,
+    /// Subnets, routes, neighbours and published ports follow the measurements of Docker.
+    MeasuredNetworks,
+    /// Commands, volumes, hooks, restart policies and init follow the measurements of Docker.
+    MeasuredContainers,
+    /// After the heal, a connection that had successful responses needs them again.
+    SuccessfulResponses,
 }
 
 impl Feature {
@@ -126,7 +134,8 @@ impl Feature {
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
             AllRequests | ProjectAsOnHost | HostPorts | ShortWrites => 5,
             ProgressMarks | ProjectInPlace | CountedFailures => 6,
-            SharedBackoff | EarlyVerdicts => 7,
+            SharedBackoff | EarlyVerdicts | StreamedResults => 7,
+            MeasuredNetworks | MeasuredContainers | SuccessfulResponses => 7,
         }
     }
 }

@@ -1,0 +1,1 @@
+//! Builds and image lookups, compared with a recorded Docker engine.

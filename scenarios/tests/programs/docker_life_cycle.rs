@@ -1,0 +1,1 @@
+//! Starts and restarts of containers, compared with a recorded Docker engine.

@@ -1,0 +1,1 @@
+//! `shaketable test` keeps different defects apart, and reports each one once.
