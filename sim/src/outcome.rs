@@ -68,6 +68,8 @@ pub struct Diagnosis {
     pub servers: Vec<NodeId>,
     /// After a pass: the machines on which a buffer may still hold assertions.
     pub unflushed: Vec<NodeId>,
+    /// After a pass: the observations of programs at the end of the run.
+    pub remarks: Vec<crate::evidence::Remark>,
     /// After a pass: the requests and the test results of programs, in a type of their runtime.
     pub requests: Option<Arc<dyn Any + Send + Sync>>,
 }

@@ -1,1 +1,119 @@
 //! Clocks, recovery and generated faults of containers, compared with a recorded Docker engine.
+
+use super::compiler::{STRICT, compile};
+use super::project::assert_has;
+use super::steps::{Services, fault};
+use crate::common::file;
+
+const MODEL_6: &str = "execution-model = 6\n";
+const HEALTHY_QUEUE: &str = "healthcheck: {test: [CMD, /stack, check, '-'], interval: 1s, retries: 10}";
+const AFTER_QUEUE: &str = "depends_on: {queue: {condition: service_healthy}}";
+
+/// Services that run `stack.c`.
+struct Stack(Services);
+
+impl Stack {
+    fn new(name: &str) -> Stack {
+        let services = Services::new(&format!("stack-{name}"));
+        let flags = [STRICT, &["-static", "-s", "-Wl,--no-warnings"]].concat();
+        compile("scenarios/tests/programs/stack.c", &flags, &services.0.join("root/stack"));
+        Stack(services)
+    }
+
+    /// Writes services, each with its program, its mode and further keys. `lines` follow `[program]`.
+    fn write(&self, services: &[(&str, &str, &str)], lines: &str) -> &Services {
+        self.0.write(&[], lines);
+        let service = |(name, mode, keys): &(&str, &str, &str)| {
+            format!("  {name}: {{image: ./root, command: '/stack {name} {mode}', init: true, {keys}}}\n")
+        };
+        file(&self.0.0, "compose.yaml", &format!("services:\n{}", String::from_iter(services.iter().map(service))));
+        &self.0
+    }
+
+    /// Returns the report of a run in which the queue restarts, and forgets its worker.
+    #[track_caller]
+    fn restart_queue(&self, (queue, worker): (&str, &str), lines: &str, code: i32) -> String {
+        let lines = format!("{lines}{}", fault("kill", "queue", "1s"));
+        self.write(&[("queue", queue, ""), ("worker", worker, "")], &lines).expect("run s.toml --details", code)
+    }
+}
+
+#[test]
+fn containers_share_a_clock_unless_the_scenario_states_a_skew() {
+    let stack = Stack::new("clock");
+    let services = [("queue", "-", ""), ("verifier", "-", "restart: 'no'")];
+    let run = "run s.toml --seeds=0..6 --set=program.seeds-per-startup=1 --set=duration=3s";
+    stack.write(&services, "").expect(run, 0);
+    stack.0.expect("run compose.yaml --seeds=0..1", 0);
+    for lines in ["[clock]\noffset = ['-50ms', '+50ms']\n", MODEL_6] {
+        assert_has(&stack.write(&services, lines).expect(run, 1), &["the token is not yet valid"]);
+    }
+}
+
+#[test]
+fn a_hunt_skews_the_shared_clock_and_names_the_skew() {
+    let stack = Stack::new("skew");
+    let only_clocks = "[swarm]\nfaults = ['clock-jump']\n";
+    stack.write(&[("queue", "-", ""), ("verifier", "-", "restart: 'no'")], only_clocks);
+    let report = stack.0.expect("hunt s.toml --from=0 --runs=12 --jobs=1 --details", 1);
+    assert_has(&report, &["the token is not yet valid", "clock-jump", "100ms"]);
+}
+
+#[test]
+fn errors_after_the_heal_are_no_recovery() {
+    let stack = Stack::new("errors");
+    // A successful keep-alive beside the errors changes nothing.
+    for worker in ["-", "pings"] {
+        let report = stack.restart_queue(("-", worker), "", 1);
+        assert_has(&report, &["ready-after-heal", "worker gets errors from queue", "`TAKE`", "NOGROUP"]);
+    }
+    let report = stack.restart_queue(("-", "rejoins"), "", 0);
+    assert_has(&report, &["connections that must resume after the heal: worker to queue"]);
+    assert!(!report.contains("to review"), "{report}");
+    stack.restart_queue(("-", "-"), MODEL_6, 0);
+    stack.restart_queue(("-", "-"), "[program.discovery]\npolls = []\n", 0);
+}
+
+#[test]
+fn keep_alives_in_place_of_work_are_to_review() {
+    let stack = Stack::new("keep-alives");
+    let report = stack.restart_queue(("-", "gives-up"), "", 0);
+    assert_has(&report, &["to review worker has no successful `TAKE` at queue after the heal"]);
+
+    let report = stack.restart_queue(("raw", "raw"), "", 0);
+    assert_has(&report, &["worker gets only keep-alives from queue", "count as a recovery: worker to queue"]);
+    assert!(!report.contains("connections that must resume"), "{report}");
+}
+
+#[test]
+fn a_malformed_expected_request_is_refused() {
+    let report =
+        Stack::new("malformed").restart_queue(("-", "-"), "[program.discovery]\nrequests = ['worker:queue']\n", 2);
+    assert_has(&report, &["expected `CLIENT:SERVER:KIND`"]);
+}
+
+#[test]
+fn a_restart_can_skip_the_dependencies_as_docker_compose_restart_does() {
+    let stack = Stack::new("order");
+    let keys = format!("ports: [80], {AFTER_QUEUE}");
+    let services = |mode| [("queue", "slow", HEALTHY_QUEUE), ("web", mode, &*keys)];
+    let restart = |keys: &str| format!("[[fault]]\nkill = {{ node = 'all', at = '1s', for = '100ms'{keys} }}\n");
+    let at_once = restart(", await-dependencies = false");
+    stack.write(&services("once"), &restart("")).expect("run s.toml", 0);
+    stack.write(&services("retries"), &at_once).expect("run s.toml", 0);
+    let report = stack.write(&services("once"), &at_once).expect("run s.toml", 1);
+    assert_has(&report, &["web has not become ready", "before queue was ready, as in `docker compose restart`"]);
+
+    stack.write(&services("once"), "[swarm]\nfaults = ['kill']\n");
+    assert_has(&stack.0.expect("hunt s.toml --from=0 --runs=12 --jobs=1", 1), &["await-dependencies"]);
+}
+
+#[test]
+fn a_hunt_changes_all_addresses_at_once() {
+    let stack = Stack::new("addresses");
+    let members = [("member1", "member2", "ports: [80]"), ("member2", "member1", "ports: [80]")];
+    stack.write(&members, &fault("change-address", "member1", "1s")).expect("run s.toml", 0);
+    stack.write(&members, "[swarm]\nfaults = ['change-address']\n");
+    let report = stack.0.expect("hunt s.toml --from=0 --runs=5 --jobs=1", 1);
+    assert_has(&report, &["has not become ready", "change-address"]);
+}

@@ -85,10 +85,23 @@ pub static HOSTED_FAULTS: [FaultType; 12] = [
     applications::KILL_CHILD,
 ];
 
+/// The parameter of a stop that orders the restarts of services.
+pub(crate) const AWAIT_DEPENDENCIES: &str = "await-dependencies";
+
 const STOP: FaultType = FaultType {
     name: "",
     doc: "",
-    params: &[whom("node", "the target nodes"), MAX_DOWN],
+    params: &[
+        whom("node", "the target nodes"),
+        MAX_DOWN,
+        Param {
+            name: AWAIT_DEPENDENCIES,
+            shape: Shape::Flag,
+            default: DefaultValue::Absent,
+            doc: "if false, a service without a restart policy restarts at once, as in `docker compose restart`; by \
+                  default, it waits for its dependencies, as in `docker compose up`",
+        },
+    ],
     instantaneous: false,
     resolve: settle_within_budget,
     action: |_, _| -> Action { unreachable!("`Impact::of` handles hosted faults") },
@@ -143,6 +156,8 @@ pub enum Control {
     RemoveMember(NodeId),
     /// Run the command `after` of a scenario with clients.
     RunAfter,
+    /// Do not wait for the dependencies at the next restart.
+    SkipDependencies,
 }
 
 impl Impact {

@@ -6,6 +6,7 @@ use shaketable_sim::protocol::internal::{Enforcement, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 
 use crate::programs::keys::READY_AFTER_HEAL;
+use crate::programs::machine::traffic::DATA;
 use crate::programs::spec::consensus::APPLIED;
 use crate::programs::spec::program::{Program, READY};
 
@@ -34,8 +35,15 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
             format!("{}://{}:{}", if target.path.is_some() { "http" } else { "tcp" }, name(*node), target.for_report())
         });
         list(RemarkClass::Checked, "probed-ports", "ports that must respond after the heal", probes.collect(), "");
-        let polls = found.polls.iter().map(|(client, server)| format!("{} to {}", name(*client), name(*server)));
-        list(RemarkClass::Checked, "polling", "connections that must resume after the heal", polls.collect(), "");
+        let describe = |(client, server): &(NodeId, NodeId)| format!("{} to {}", name(*client), name(*server));
+        let (decoded, others): (Vec<_>, Vec<_>) = found.polls.iter().partition(|&&route| {
+            !program.checks_responses() || found.requests.iter().any(|(known, kind)| *known == route && kind != DATA)
+        });
+        let heading = "connections that must resume after the heal";
+        list(RemarkClass::Checked, "polling", heading, decoded.into_iter().map(describe).collect(), "");
+        let heading = "connections without decoded successes, on which an error would count as a recovery";
+        let remedy = "add a health check that uses them";
+        list(RemarkClass::Gap, "undecoded-polls", heading, others.into_iter().map(describe).collect(), remedy);
     }
 
     let is_unhealthy = |node: &NodeId| found.unhealthy.contains(node) || software(*node).service.lacks_health_command;

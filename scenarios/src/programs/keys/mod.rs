@@ -240,6 +240,7 @@ static DISCOVERY: &[Param] = &[
     optional("ready-after", Shape::Span, "the least duration of the start-up"),
     optional("probes", Shape::Names, "the ports that must respond, each as `NODE:PORT`, or `NODE:PORT/PATH` for HTTP"),
     optional("polls", Shape::Names, "the clients that must resume their requests, each as `CLIENT:SERVER`"),
+    optional("requests", Shape::Names, "the requests of `polls` that must succeed again, each as `CLIENT:SERVER:KIND`"),
     optional("steady", Shape::Names, "the nodes for which exits with code 0 count towards a restart loop"),
     optional("unhealthy", Shape::Names, "the nodes whose health check is not run, because it always fails"),
     optional("may-exit", Shape::Names, "the nodes that may exit with code 0 because of a fault"),

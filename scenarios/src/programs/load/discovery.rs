@@ -39,6 +39,7 @@ fn table(args: &Args) -> Option<Args> {
 fn complete(stated: &Args, found: &Discovery, names: &[String]) -> Args {
     let name = |node: &NodeId| names[node.index()].clone();
     let list = |items: Vec<String>| (!items.is_empty()).then_some(Value::Names(items));
+    let request = |((from, to), kind): &((NodeId, NodeId), String)| format!("{}:{}:{kind}", name(from), name(to));
     let mut table = stated.clone();
     table.set("enabled", Value::Flag(false));
     for (key, value) in [
@@ -50,6 +51,7 @@ fn complete(stated: &Args, found: &Discovery, names: &[String]) -> Args {
         ("ready-after", found.ready_after.map(Value::Span)),
         ("probes", list(found.probes.iter().map(|(node, target)| format!("{}:{target}", name(node))).collect())),
         ("polls", list(found.polls.iter().map(|(from, to)| format!("{}:{}", name(from), name(to))).collect())),
+        ("requests", list(found.requests.iter().map(request).collect())),
         ("steady", list(found.steady.iter().map(name).collect())),
         ("unhealthy", list(found.unhealthy.iter().map(name).collect())),
         ("jobs-within", found.jobs_within.map(Value::Span)),
@@ -97,6 +99,12 @@ impl Reader {
                 .filter_map(|(name, target)| node("probes", name).zip(Target::parse(target)))
                 .collect(),
             polls: pairs("polls").filter_map(|(from, to)| node("polls", from).zip(node("polls", to))).collect(),
+            requests: pairs("requests")
+                .filter_map(|(from, rest)| {
+                    let (to, kind) = rest.split_once(':')?;
+                    Some((node("requests", from).zip(node("requests", to))?, kind.to_owned()))
+                })
+                .collect(),
             steady: list("steady").filter_map(|name| node("steady", name)).collect(),
             unhealthy: list("unhealthy").filter_map(|name| node("unhealthy", name)).collect(),
             setup: table.get("setup").and_then(|_| node("setup", table.text("setup"))),
@@ -111,6 +119,13 @@ impl Reader {
         if pairs("probes").any(|(_, target)| Target::parse(target).is_none()) {
             let error = place.get("probes").unwrap_or(place).error("expected `NODE:PORT` or `NODE:PORT/PATH`");
             self.errors.push(error.help("for example, `probes = [\"db:5432\", \"web:80/orders\"]`"));
+        }
+        if pairs("requests").any(|(_, rest)| rest.split_once(':').is_none_or(|(_, kind)| kind.is_empty())) {
+            let error = place.get("requests").unwrap_or(place).error("expected `CLIENT:SERVER:KIND`");
+            self.errors.push(error.help("for example, `requests = [\"worker:cache:BRPOP\"]`"));
+        }
+        if let Some(place) = place.get("requests").filter(|_| !self.program.checks_responses()) {
+            self.errors.push(place.error("this needs services, and version 7 of the execution model"));
         }
         for key in ["probes", "polls"].into_iter().filter(|_| !self.program.tracks_peers()) {
             self.errors.extend(

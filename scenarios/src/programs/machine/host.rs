@@ -8,13 +8,17 @@ use std::sync::{Mutex, PoisonError};
 use shaketable_guest::{Error, Machine};
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{DiskCounts, Outages, PowerLoss, Preemption, RunEnd, Storage, Unfinished};
+use shaketable_sim::protocol::internal::{
+    DiskCounts, Outages, PowerLoss, Preemption, Remark, RunEnd, Storage, Unfinished,
+};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Ppm};
 
 use super::config::Config;
+use super::faults::Faults;
 use super::overtime::Overtime;
 use super::peers::Peers;
+use super::resumption::Resumption;
 use crate::output::terminal::tell;
 use crate::programs::spec::text::printable;
 
@@ -63,6 +67,9 @@ pub(in crate::programs) struct Host {
     pub(in crate::programs) has_completed: Cell<bool>,
     pub(in crate::programs) overtime: RefCell<Overtime>,
     peers: Rc<RefCell<Peers>>,
+    traffic: Rc<RefCell<Faults>>,
+    /// The observations at the last check of whether the run can end.
+    pub(super) remarks: RefCell<Vec<Remark>>,
     /// The damage that shows at the next boot.
     latent: RefCell<Vec<(Ppm, bool)>>,
     pub(super) is_corrupted: Cell<bool>,
@@ -80,7 +87,7 @@ impl Host {
         machine: Box<dyn Machine>,
         (node, config): (NodeId, &Config),
         head_start: HeadStart,
-        peers: Rc<RefCell<Peers>>,
+        (peers, traffic): (Rc<RefCell<Peers>>, Rc<RefCell<Faults>>),
     ) -> Host {
         let (faults, is_set_up, latent, is_corrupted) = Default::default();
         Host {
@@ -90,6 +97,8 @@ impl Host {
             others: RefCell::default(),
             machine: RefCell::new(machine),
             peers,
+            traffic,
+            remarks: RefCell::default(),
             faults,
             is_set_up,
             latent,
@@ -187,13 +196,19 @@ impl Storage for Host {
     }
 
     fn unfinished(&self, end: RunEnd) -> Option<Unfinished> {
+        let (peers, responses) = (&*self.peers.borrow(), &self.traffic.borrow().responses);
+        let resumption = Resumption { server: self.node, config: &self.config, peers, responses, end };
         let end = RunEnd { now: self.head_start.get().apply(end.now), ..end };
         let mut overtime = self.overtime.borrow_mut();
         if self.has_completed.get() {
             return None;
         }
         // A server need not recover from corrupted data.
-        overtime.check(end).or_else(|| if self.is_corrupted.get() { None } else { overtime.check_ports(end) })
+        if self.is_corrupted.get() {
+            return overtime.check(end);
+        }
+        self.remarks.replace(resumption.remarks());
+        overtime.check(end).or_else(|| overtime.check_ports(end)).or_else(|| resumption.check())
     }
 
     fn reseed(&self, rng: Stream) {

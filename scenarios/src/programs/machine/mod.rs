@@ -34,6 +34,7 @@ pub(super) mod races;
 pub(super) mod redaction;
 pub(super) mod refusals;
 mod requests;
+mod resumption;
 pub(super) mod snapshots;
 pub(super) mod suite;
 pub(super) mod test_jobs;

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use shaketable_guest::Packet;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::Outages;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::time::Instant;
+
+use super::traffic::Series;
 
 /// The state of a node's program.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -29,10 +31,8 @@ pub(in crate::programs) struct Contact {
     /// Whether the server has stopped while the client was paused. The end of their connection then
     /// arrives after the outage.
     has_missed_stop: bool,
-    /// The first and the last regular response.
-    pub(in crate::programs) responses: Option<(Instant, Instant)>,
-    /// The longest time between two of them.
-    pub(in crate::programs) longest_gap: Span,
+    /// The arrivals of data from the server.
+    pub(in crate::programs) responses: Option<Series>,
 }
 
 #[derive(Default)]
@@ -189,9 +189,7 @@ impl Peers {
         if packet.payload().is_empty() {
             contact.is_disrupted |= std::mem::take(&mut contact.has_missed_stop);
         } else {
-            let (first, last) = contact.responses.unwrap_or((now, now));
-            contact.longest_gap = contact.longest_gap.max(now.since(last));
-            contact.responses = Some((first, now));
+            Series::extend(&mut contact.responses, now);
             contact.awaits_response = false;
             contact.is_disrupted = is_unavailable;
         }

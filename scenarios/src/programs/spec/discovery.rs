@@ -13,6 +13,9 @@ use super::probe_target::Target;
 /// A client polls a server if its responses are at most this far apart.
 pub(in crate::programs) const POLLING_INTERVAL: Span = Span::secs(10);
 
+/// A response that arrives this soon after the heal may be for a client that has given up.
+pub(in crate::programs) const RETRANSMISSIONS: Span = Span::secs(3);
+
 #[derive(Default)]
 pub(in crate::programs) struct Discovery {
     /// The node that writes the record `antithesis_setup`.
@@ -32,6 +35,8 @@ pub(in crate::programs) struct Discovery {
     pub(in crate::programs) probes: Vec<(NodeId, Target)>,
     /// The clients that poll, each with its server.
     pub(in crate::programs) polls: Vec<(NodeId, NodeId)>,
+    /// The kinds of requests that succeed regularly between such a client and its server.
+    pub(in crate::programs) requests: Vec<((NodeId, NodeId), String)>,
     /// The services that keep running, although their policy would restart them after any exit.
     pub(in crate::programs) steady: BTreeSet<NodeId>,
     /// The services whose health check fails without faults.

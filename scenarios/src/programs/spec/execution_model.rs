@@ -163,6 +163,15 @@ impl ExecutionModel {
     }
 }
 
+/// Returns whether the containers of a Compose file share one clock, given its unparsed `[program]`.
+pub(crate) fn shares_clock(program: &Raw) -> bool {
+    let version = match program.get(KEY) {
+        Some(&Raw { kind: RawKind::Int(version), .. }) => u64::try_from(version).unwrap_or(OLDEST),
+        _ => EXECUTION_MODEL,
+    };
+    ExecutionModel(version).has(Feature::MeasuredContainers)
+}
+
 /// Writes the version of an older saved case into `[program]`. It then survives shrinking and
 /// refreshing, which replace `[recorded]`.
 pub(in crate::programs) fn pin(program: &mut Args, root: &Raw) {

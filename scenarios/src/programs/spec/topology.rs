@@ -24,6 +24,11 @@ impl Program {
         self.model.has(Feature::PeerTracking) && self.has_services()
     }
 
+    /// Returns whether periodic requests must succeed after the heal, instead of getting any data.
+    pub(in crate::programs) fn checks_responses(&self) -> bool {
+        self.model.has(Feature::SuccessfulResponses) && self.has_services()
+    }
+
     /// Returns the default latency between nodes, unless it is the simulator's.
     pub(in crate::programs) fn lan_delay(&self) -> Option<Delay> {
         (self.model.has(Feature::LanLatency) && self.has_services()).then_some(LAN)

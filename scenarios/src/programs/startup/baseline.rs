@@ -8,6 +8,7 @@ use shaketable_sim::time::Span;
 
 use super::Startup;
 use crate::programs::machine::probes::Probes;
+use crate::programs::machine::traffic::Series;
 use crate::programs::spec::discovery::POLLING_INTERVAL;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::probe_target::{Target, Tolerance};
@@ -120,12 +121,7 @@ impl Startup<'_> {
         for client in NodeId::all(self.config.nodes).filter(|client| !prompted.contains(client)) {
             let member = &self.members[client.index()];
             for (server, contact) in peers.servers(client) {
-                let Some((first, last)) = contact.responses else { continue };
-                let gaps =
-                    [first.since(member.clock + origin), contact.longest_gap, (member.clock + self.now).since(last)];
-                let is_regular =
-                    gaps.iter().all(|gap| *gap <= POLLING_INTERVAL) && last.since(first) >= POLLING_INTERVAL.times(2);
-                if is_regular
+                if self.is_regular(contact.responses, client, origin)
                     && !member.guest.has_completed()
                     && !is_replicated(client)
                     && !has_alternative(server, client)
@@ -137,11 +133,32 @@ impl Startup<'_> {
         found
     }
 
+    /// Returns the kinds of requests that have succeeded regularly in these polls.
+    pub(super) fn regular_requests(&self, origin: Span, polls: &[(NodeId, NodeId)]) -> Vec<((NodeId, NodeId), String)> {
+        let faults = self.cluster.faults.borrow();
+        let mut found = Vec::new();
+        for &route in polls {
+            let kinds = faults.responses.on_route(route);
+            let regular = kinds.filter(|(_, results)| self.is_regular(results.successes, route.1, origin));
+            found.extend(regular.map(|(kind, _)| (route, kind.to_owned())));
+        }
+        found
+    }
+
+    /// Returns whether events on the clock of a node have recurred from `origin` until now.
+    fn is_regular(&self, events: Option<Series>, node: NodeId, origin: Span) -> bool {
+        let clock = self.members[node.index()].clock;
+        events.is_some_and(|Series { first, last, longest_gap }| {
+            let gaps = [first.since(clock + origin), longest_gap, (clock + self.now).since(last)];
+            gaps.iter().all(|gap| *gap <= POLLING_INTERVAL) && last.since(first) >= POLLING_INTERVAL.times(2)
+        })
+    }
+
     /// Returns whether a job has only made a few requests, as one that creates a schema does.
     pub(super) fn is_brief_client(&self, node: NodeId) -> bool {
         let peers = self.cluster.peers.borrow();
         let responses = || peers.servers(node).filter_map(|(_, contact)| contact.responses);
-        let span = responses().map(|(first, _)| first).min().zip(responses().map(|(_, last)| last).max());
+        let span = responses().map(|series| series.first).min().zip(responses().map(|series| series.last).max());
         !peers.has_clients(node) && span.is_none_or(|(first, last)| last.since(first) < SUSTAINED)
     }
 

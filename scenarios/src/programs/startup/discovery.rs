@@ -200,6 +200,7 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
     found.probes = ports.into_iter().map(|(node, target, _)| (node, defer(target))).collect();
     if scope.checks_polls && !has_workload {
         found.polls = startup.polls(seen.origin, &found.probes);
+        found.requests = startup.regular_requests(seen.origin, &found.polls);
     }
     if scope.limit.is_none() {
         let slowest = seen.completions.values().max().and_then(|at| seen.seconds_until(*at));

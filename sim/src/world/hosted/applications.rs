@@ -52,6 +52,7 @@ impl Core<'_> {
         let Some(handler) = self.nodes.as_deref().and_then(|nodes| nodes.fault_handler()) else { return };
         if *verdict == Verdict::Pass {
             handler.summarize(&mut self.diagnosis);
+            self.diagnosis.remarks.iter().for_each(|remark| remark.add_to(&mut self.coverage));
         }
         let state = |machine: &Machine| FinalState {
             now: machine.clock.read_monotonic(self.now),

@@ -1,7 +1,8 @@
 //! Stops and restarts the programs of hosted nodes, and runs operator commands.
 
-use crate::faults::hosted::Control;
+use crate::faults::hosted::{AWAIT_DEPENDENCIES, Control};
 use crate::id::NodeId;
+use crate::param::Value;
 use crate::world::nodes::Input;
 use crate::world::{Core, Event};
 
@@ -38,6 +39,9 @@ impl Core<'_> {
             stopped.retain(|other| *other != fault);
             was_last
         });
+        if self.injector.injected()[fault].args.get(AWAIT_DEPENDENCIES) == Some(&Value::Flag(false)) {
+            self.send_control(&nodes, Control::SkipDependencies);
+        }
         self.send_control(&nodes, Control::Restart);
         self.wake_test_commands();
     }

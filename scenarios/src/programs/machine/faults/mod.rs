@@ -18,7 +18,7 @@ use shaketable_sim::time::Instant;
 
 use super::config::Config;
 use super::races::Races;
-use super::traffic::{RequestKey, RequestLog};
+use super::traffic::{RequestKey, RequestLog, Responses};
 use addresses::Addresses;
 use connections::Connections;
 
@@ -73,6 +73,7 @@ pub(in crate::programs) struct Faults {
     /// Whether a fault has changed the addressing of any machine.
     has_readdressed: bool,
     pub(in crate::programs) requests: RequestLog,
+    pub(in crate::programs) responses: Responses,
     pub(super) races: Races,
     /// The events for triggers that no machine has reported yet.
     pub(super) events: Vec<ProgramEvent>,
@@ -165,6 +166,7 @@ impl Faults {
     /// Forgets the requests before time 0, which no fault can hit.
     pub(in crate::programs) fn forget_startup(&mut self) {
         self.requests = RequestLog::default();
+        self.responses = Responses::default();
         self.events.clear();
     }
 

@@ -62,6 +62,9 @@ impl Faults {
             }
         }
         let fate = if is_from_server {
+            if config.program.checks_responses() {
+                self.responses.record(route, conversation.protocol(), &messages, now);
+            }
             self.on_responses(route, serial, &messages).map(Fate::LostResponse)
         } else {
             self.requests.on_data(route, conversation.protocol());

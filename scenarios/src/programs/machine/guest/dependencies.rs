@@ -9,7 +9,7 @@ use super::Guest;
 use super::health::{Checking, Health};
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::peers::Phase;
-use crate::programs::spec::discovery::POLLING_INTERVAL;
+use crate::programs::spec::discovery::{POLLING_INTERVAL, RETRANSMISSIONS};
 use crate::programs::spec::service::{Condition, Restart};
 
 /// The interval at which a waiting program checks whether it may start.
@@ -18,9 +18,6 @@ const POLL: Span = Span::millis(100);
 /// A starting program has settled when it sleeps for longer than a sync takes, or after the limit.
 const QUIET: Span = Span::millis(20);
 const SETTLING_LIMIT: Span = Span::secs(10);
-
-/// A response that arrives this soon after the heal may be for a client that has given up.
-const RETRANSMISSIONS: Span = Span::secs(3);
 
 /// These take 25 s. A dependency that is still refusing connections by then is misconfigured.
 const STARTUP_RETRIES: u64 = 8;
@@ -38,8 +35,8 @@ pub(super) enum Activity {
 impl Guest {
     /// Returns whether the program may start now, and otherwise schedules another attempt.
     ///
-    /// Docker applies a restart policy at once. Without one, it takes `docker compose up` to
-    /// restart a container, and that waits for its dependencies.
+    /// Docker applies a restart policy at once. Without one, `docker compose up` waits for the
+    /// dependencies of a container, whereas `docker compose restart` and `docker start` do not.
     pub(super) fn admit_start(&mut self) -> bool {
         let is_restart = !self.cluster.head_starts.borrow().is_empty();
         let mut peers = self.cluster.peers.borrow_mut();
@@ -53,8 +50,9 @@ impl Guest {
         let awaited = self.config.dependencies(self.me).filter(|_| is_ordered).find(is_unmet);
         match awaited {
             _ if awaits_heal => {}
-            Some((node, _)) => self.activity = Activity::Awaits(node),
-            None => {
+            Some((node, _)) if !self.skips_dependencies => self.activity = Activity::Awaits(node),
+            _ => {
+                (self.skips_dependencies, self.skipped_dependency) = (false, awaited.map(|(node, _)| node));
                 peers.on_start(self.me);
                 self.restarted_at = is_restart.then_some(self.now);
                 self.activity = Activity::StartingSince(self.now);
@@ -146,7 +144,7 @@ impl Guest {
             |last: Instant| last > healed_at + RETRANSMISSIONS && self.now.since(last) <= POLLING_INTERVAL.times(3);
         let is_silent = |polled: &NodeId| {
             let mut own = peers.servers(self.me).filter(|(server, _)| server == polled);
-            let is_polled = own.any(|(_, contact)| contact.responses.is_some_and(|(_, last)| is_recent(last)));
+            let is_polled = own.any(|(_, contact)| contact.responses.is_some_and(|series| is_recent(series.last)));
             // A server may time a long poll by its wall clock, as Redis does. The client is then
             // still waiting for work, and only the empty response is late.
             !is_polled && peers.phase(*polled) != Phase::Completed && !peers.was_set_back(*polled)
@@ -172,7 +170,13 @@ impl Guest {
         };
         let guest = unready.iter().min_by_key(is_victim)?;
         let summary = format!("{} has not become ready", guest.config.name(guest.me));
-        let story = guest.explain(&summary);
+        let mut story = guest.explain(&summary);
+        if let Some(dependency) = guest.skipped_dependency.map(|node| guest.config.name(node)) {
+            story += &format!(
+                "\nit has restarted before {dependency} was ready, as in `docker compose restart`; `docker compose up` \
+                 would wait"
+            );
+        }
         guest.cluster.evidence.borrow_mut().note_unready(summary);
         Some(story)
     }

@@ -47,6 +47,7 @@ impl FaultHandler for Cluster {
     fn summarize(&self, diagnosis: &mut Diagnosis) {
         for host in self.hosts.borrow().values().filter_map(Weak::upgrade) {
             diagnosis.servers.extend(self.peers.borrow().has_clients(host.node).then_some(host.node));
+            diagnosis.remarks.append(&mut host.remarks.borrow_mut());
             diagnosis.unflushed.extend(host.machine.borrow().has_unflushed_records().then_some(host.node));
         }
         let Faults { requests, races, .. } = &*self.faults.borrow();

@@ -68,7 +68,7 @@ pub(in crate::programs) struct Cluster {
     overtime: overtime_notice::Notice,
     pub(in crate::programs) peers: Rc<RefCell<Peers>>,
     pub(in crate::programs) ledger: RefCell<Ledger>,
-    pub(in crate::programs) faults: RefCell<Faults>,
+    pub(in crate::programs) faults: Rc<RefCell<Faults>>,
     evidence: RefCell<Evidence>,
     suite: RefCell<SuiteLog>,
     /// Each guest keeps the volumes of its run alive.
@@ -125,6 +125,10 @@ pub(in crate::programs) struct Guest {
     commands: Commands,
     starts: Starts,
     activity: Activity,
+    /// Whether its next start does not wait for its dependencies.
+    skips_dependencies: bool,
+    /// A dependency that was not ready at such a start of the present program.
+    skipped_dependency: Option<NodeId>,
     endpoint: Endpoint,
     pub(in crate::programs) probes: Probes,
     /// When this boot learned of the heal.
@@ -167,7 +171,12 @@ impl Guest {
             None => {
                 let machine = snapshots::create_machine(|| volumes.create(config.hardware(me), rng.clone()))?;
                 let head_start = cluster.head_starts.borrow().get(&me).copied().unwrap_or_default();
-                Rc::new(Host::new(machine, (me, config), head_start, Rc::clone(&cluster.peers)))
+                Rc::new(Host::new(
+                    machine,
+                    (me, config),
+                    head_start,
+                    (Rc::clone(&cluster.peers), Rc::clone(&cluster.faults)),
+                ))
             }
         };
         cluster.machines.borrow_mut().remove(&me);
@@ -200,6 +209,8 @@ impl Guest {
             commands: Commands::default(),
             starts: Starts::default(),
             activity: Activity::Stopped,
+            skips_dependencies: false,
+            skipped_dependency: None,
             endpoint: Endpoint::default(),
             probes: Probes::new((address, config.program.model), config.program.discovery.probes_of(me), false, now),
             healed_at: None,
@@ -279,6 +290,10 @@ impl Guest {
         match *control {
             Control::AddMember(member) => return self.start_member_command(member, true, io),
             Control::RemoveMember(member) => return self.start_member_command(member, false, io),
+            Control::SkipDependencies => {
+                self.skips_dependencies = true;
+                return Ok(());
+            }
             Control::RunAfter => {
                 self.start_after(io);
                 return Ok(());

@@ -20,7 +20,7 @@ use super::implied::{Included, set_default};
 use crate::input::project;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
-use crate::programs::printable;
+use crate::programs::{printable, shares_clock};
 use groups::{table, take, text};
 use host::Files;
 
@@ -128,10 +128,21 @@ fn apply(
         if root.get("duration").is_none() {
             set_default(&mut program, WAIT_FOR_WORKLOAD, Raw { at: files[0].at.clone(), kind: RawKind::Flag(true) });
         }
+        if shares_clock(&program) {
+            share_clock(root, &files[0]);
+        }
         take(root, PROGRAM);
         set_default(root, PROGRAM, program);
         set_default(root, "duration", text(&files[0], DURATION));
     }
+}
+
+/// Containers read the clock of their host. The scenario can still state an offset or a drift.
+fn share_clock(root: &mut Raw, file: &Spanned<PathBuf>) {
+    let mut clock = take(root, "clock").unwrap_or_else(|| table(file, []));
+    set_default(&mut clock, "offset", text(file, "0ms"));
+    set_default(&mut clock, "drift", text(file, "0ppm"));
+    set_default(root, "clock", clock);
 }
 
 /// Returns the help for a missing image.

@@ -10,7 +10,7 @@ use crate::scenario::auto::sample::scale;
 /// Adds faults for a target, from a time on.
 pub(super) type AddFaults = fn(&mut Builder<'_>, &str, Span);
 
-const DOWNTIME: Span = Span::millis(100);
+pub(super) const DOWNTIME: Span = Span::millis(100);
 
 impl Builder<'_> {
     /// Returns the replica that takes turns with this one.

@@ -5,6 +5,7 @@
 //! random runs sample the same table.
 
 mod conditions;
+mod containers;
 mod faults;
 mod list;
 mod short;

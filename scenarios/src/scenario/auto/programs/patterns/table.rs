@@ -8,7 +8,7 @@ use shaketable_sim::time::Span;
 
 use super::conditions::AddFaults;
 use super::targets::Targets::{self, *};
-use super::{conditions, faults, short};
+use super::{conditions, containers, faults, short};
 use crate::scenario::auto::programs::builder::Builder;
 use crate::scenario::auto::programs::consensus;
 
@@ -99,6 +99,9 @@ const SHORT: &[Action] = &[
     row("later clock", System, Class::Clock, short::later_clock),
     row("failed syncs", Writers, PERIODIC, faults::failed_syncs),
     ROLLING_RESTART,
+    row("unordered restart", System, BLACKOUTS, containers::unordered_restart),
+    row("new addresses of all", System, BLACKOUTS, containers::new_addresses),
+    row("clock skew", Groups, Class::Clock, containers::clock_skew),
     row("killed child", Groups, PERIODIC, short::killed_child),
 ];
 
