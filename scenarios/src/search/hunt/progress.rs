@@ -165,6 +165,13 @@ impl Lane {
             let remedy = "add an `after` command, or a workload that continues after the faults";
             add(RemarkClass::Gap, "unchecked-patterns", "fault patterns after which no test has passed", remedy);
         }
+        let undecided = self.patterns.results(scenario).filter(|(_, result)| *result == State::Undecided);
+        if let names @ [_, ..] = &Vec::from_iter(undecided.map(|(name, _)| name))[..] {
+            let shown = names[..names.len().min(SHOWN_FAILURES)].join("; ");
+            let reason = format!("inconclusive patterns ({shown}{})", if names.len() > SHOWN_FAILURES { "; …" } else { "" });
+            let remedy = "their runs had no verdict, or injected no fault, as when the target is a job that has ended";
+            add(RemarkClass::Gap, "inconclusive-patterns", &reason, remedy);
+        }
         if self.sites.results(scenario).any(|(_, result)| result == State::Unchecked) {
             let remedy = "read the acknowledged data back after the faults";
             add(RemarkClass::Gap, "unchecked-sites", "crash sites across which no data was checked", remedy);
