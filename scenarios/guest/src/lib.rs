@@ -315,6 +315,10 @@ pub trait Machine {
     /// Runs threads until all are blocked, up to a log line or a crash point, or for 200 µs.
     fn run(&mut self) -> Result<Vec<Output>, Error>;
 
+    /// Runs only the network stack, as if all processes were stopped. Returns the packets that it
+    /// sends, and the monotonic time at which it must run again.
+    fn run_network(&mut self) -> Result<(Vec<Packet>, Option<Instant>), Error>;
+
     /// Returns the monotonic time at which the machine must run again, unless it gets input.
     fn next_wakeup(&self) -> Option<Instant>;
 

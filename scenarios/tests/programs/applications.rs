@@ -207,10 +207,13 @@ fn probes_do_not_disturb_other_protocols_or_blame_a_standby() {
     app.run(KILL, 0, &["tcp://one:80, tcp://two:80"]);
 }
 
+/// The responses of `db` are in no known protocol, so only their absence is a violation.
+const UNDECODED_POLL: &str = "an error would count as a recovery: worker to db";
+
 #[test]
 fn a_worker_must_resume_polling() {
     let app = Application::new("polling");
-    app.with(&[DB, ("worker", "exec web poll reconnect", STARTED)]).hunt(0, &["resume after the heal: worker to db"]);
+    app.with(&[DB, ("worker", "exec web poll reconnect", STARTED)]).hunt(0, &[UNDECODED_POLL]);
     app.with(&[DB, ("worker", "exec web poll ignore", STARTED)]).hunt_seeds(3..4, 1, &["no more responses from db"]);
     // The response to its last request arrives after the heal.
     let partition = "[[fault]]\nisolate = { node = 'db', at = '2s' }";
@@ -223,7 +226,7 @@ fn a_long_poll_may_last_longer_after_the_servers_clock_is_set_back() {
     let db = ("db", "LONG_POLL=1 exec web db", "");
     let step = |node: &str| format!("[[fault]]\nclock-jump = {{ node = '{node}', by = '-1h', every = '1s' }}\n");
     app.with(&[db, ("worker", "LONG_POLL=1 exec web poll reconnect", STARTED)]);
-    app.run(&step("db"), 0, &["resume after the heal: worker to db"]);
+    app.run(&step("db"), 0, &[UNDECODED_POLL]);
     // The client's own clock is no excuse.
     app.with(&[db, ("worker", "LONG_POLL=1 exec web poll ignore", STARTED)]);
     app.run(&(step("worker") + KILL), 1, &["no more responses from db"]);

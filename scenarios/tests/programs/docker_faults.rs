@@ -117,3 +117,53 @@ fn a_hunt_changes_all_addresses_at_once() {
     let report = stack.0.expect("hunt s.toml --from=0 --runs=5 --jobs=1", 1);
     assert_has(&report, &["has not become ready", "change-address"]);
 }
+
+fn pause(keys: &str) -> String {
+    format!("[[fault]]\npause = {{ node = 'queue', at = '1500ms', for = '15s'{keys} }}\n")
+}
+
+fn callers(mode: &str) -> [(&str, &str, &str); 2] {
+    [("queue", "-", ""), ("caller", mode, "restart: 'no'")]
+}
+
+#[test]
+fn the_kernel_of_paused_processes_answers_keepalives_as_in_docker_pause() {
+    let stack = Stack::new("pause");
+    let (run, processes) = ("run s.toml --set=duration=40s", pause(", only = 'processes'"));
+    stack.write(&callers("-"), &pause("")).expect(run, 0);
+    stack.write(&callers("timeout"), &processes).expect(run, 0);
+    let report = stack.write(&callers("-"), &processes).expect(run, 1);
+    assert!(["took 14 s", "took 15 s"].iter().any(|wait| report.contains(wait)), "{report}");
+}
+
+#[test]
+fn paused_processes_survive_overlapping_faults() {
+    let stack = Stack::new("overlap");
+    for (kind, lasting) in [("kill", "1s"), ("crash", "1s"), ("pause", "1s"), ("pause", "20s"), ("terminate", "20s")] {
+        let other =
+            format!("[[fault]]\n{kind} = {{ node = 'queue', at = '3s', for = '{lasting}', max-down = 'any' }}\n");
+        let services = [("queue", "-", "ports: [80]"), ("worker", "rejoins", "")];
+        stack.write(&services, &(pause(", only = 'processes'") + &other)).expect("run s.toml --set=duration=60s", 0);
+    }
+}
+
+#[test]
+fn a_hunt_pauses_only_the_processes() {
+    let stack = Stack::new("pauses");
+    let (hunt, only_pauses) = ("hunt s.toml --from=0 --runs=12 --jobs=1", "[swarm]\nfaults = ['pause']\n");
+    stack.write(&callers("timeout"), only_pauses).expect(hunt, 0);
+    assert_has(&stack.write(&callers("-"), only_pauses).expect(hunt, 1), &["a request took", "processes"]);
+}
+
+#[test]
+fn a_pause_of_processes_is_refused_where_it_cannot_apply() {
+    let stack = Stack::new("no-pause");
+    let report = stack.write(&callers("-"), &pause(", only = 'processes', after-effects = 1")).expect("run s.toml", 2);
+    assert_has(&report, &["`after-effects` pauses the whole machine"]);
+    file(
+        &stack.0.0,
+        "raft.toml",
+        &format!("protocol = 'raft'\n{}", pause(", only = 'processes'").replace("queue", "n1")),
+    );
+    assert_has(&stack.0.expect("run raft.toml", 2), &["only programs have processes and a kernel"]);
+}

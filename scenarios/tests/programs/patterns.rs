@@ -222,8 +222,9 @@ fn every_action_has_a_case_and_each_short_fault_precedes_the_long_ones() {
         |name: &str| CONDITIONS.iter().fold(name, |name, condition| name.trim_end_matches(condition)).to_owned();
     let listed: BTreeSet<String> = services.list.iter().chain(&cluster.list).map(|(name, _)| action(name)).collect();
     let cases = SERVICE_CASES.iter().chain(&CLUSTER_CASES).map(|case| case.0);
-    // The last two have tests of their own.
-    assert_eq!(listed, cases.chain(["preemption", "late member"]).map(action).collect());
+    // These have tests of their own, the last three in `docker_faults`. So has `clock skew`, which needs a shared clock.
+    let others = ["preemption", "late member", "unordered restart", "new addresses of all", "paused processes"];
+    assert_eq!(listed, cases.chain(others).map(action).collect());
 
     let first_pass = BTreeSet::from_iter(services.list[..22].iter().map(|(name, _)| name.as_str()));
     assert!(first_pass.len() == 22 && first_pass.contains("later clock"), "{first_pass:?}");

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -94,6 +95,29 @@ static void web(void) {
     for (int server = listener();;) close(accept(server, NULL, NULL));
 }
 
+/* Detects a dead server with keepalives. Unless it has a timeout too, it waits for a stopped one. */
+static void caller(void) {
+    for (sleep(1);; sleep(1)) {
+        struct addrinfo *to, hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+        if (getaddrinfo("queue", "80", &hints, &to)) continue;
+        long start = micros();
+        int fd = socket(AF_INET, SOCK_STREAM, 0), one = 1, limit = 2000;
+        struct timeval timeout = {.tv_sec = 1};
+        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+        if (is("timeout")) setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+        setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one);
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &one, sizeof one);
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &one, sizeof one);
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &one, sizeof one);
+        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit, sizeof limit);
+        char byte;
+        if (!connect(fd, to->ai_addr, to->ai_addrlen) && dprintf(fd, "*1\r\n$4\r\nPING\r\n") > 0) recv(fd, &byte, 1, 0);
+        close(fd);
+        freeaddrinfo(to);
+        if (micros() - start > 8000000) exit(printf("a request took %ld s\n", (micros() - start + 500000) / 1000000));
+    }
+}
+
 /* Resolves its peer once, and then learns the peer's address only from its heartbeats. It listens after the first one. */
 static void member(void) {
     int fd = socket(AF_INET, SOCK_DGRAM, 0), saved = open("/peer", O_RDWR | O_CREAT, 0600), server = -1;
@@ -125,6 +149,7 @@ int main(int count, char **words) {
     if (!strcmp(words[1], "worker")) worker();
     if (!strcmp(words[1], "verifier")) verifier();
     if (!strcmp(words[1], "web")) web();
+    if (!strcmp(words[1], "caller")) caller();
     if (!strncmp(words[1], "member", 6)) member();
     return 2;
 }

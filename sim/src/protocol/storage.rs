@@ -46,6 +46,9 @@ pub trait Storage {
     /// Tells the programs of its cluster which faults are in force.
     fn set_outages(&self, _: Outages) {}
 
+    /// Stops the processes of its machine while its kernel keeps running, or resumes them.
+    fn set_frozen(&self, _: bool) {}
+
     /// Sets the preemption of its machine. Returns the number of stalls since the last call.
     fn set_preemption(&self, _: Option<&Preemption>) -> u64 {
         0

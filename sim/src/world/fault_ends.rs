@@ -96,14 +96,17 @@ impl Core<'_> {
     }
 
     fn resume(&mut self, node: NodeId, applied: usize) {
+        let has_thawed = self.thaw(node, applied);
         let machine = &mut self.machines[node.index()];
         let before = machine.paused.len();
         machine.paused.retain(|fault| *fault != applied);
-        if before > 0 && machine.paused.is_empty() {
+        if (before > 0 || has_thawed) && machine.paused.is_empty() {
             self.finish_effects(node);
             let inbox = mem::take(&mut self.machines[node.index()].inbox);
             self.push_released(inbox);
-            self.record_in_list("resumed", node);
+            if self.machines[node.index()].frozen.is_empty() {
+                self.record_in_list("resumed", node);
+            }
             self.wake_test_commands();
             self.cover_state();
         }

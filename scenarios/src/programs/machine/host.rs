@@ -73,6 +73,8 @@ pub(in crate::programs) struct Host {
     /// The damage that shows at the next boot.
     latent: RefCell<Vec<(Ppm, bool)>>,
     pub(super) is_corrupted: Cell<bool>,
+    /// Whether a fault pauses its processes, but not its kernel.
+    pub(super) is_frozen: Cell<bool>,
     /// Makes the clocks continue from the end of the start-up.
     pub(in crate::programs) head_start: Cell<HeadStart>,
     /// The largest factor by which its system calls were slowed.
@@ -103,6 +105,7 @@ impl Host {
             is_set_up,
             latent,
             is_corrupted,
+            is_frozen: Cell::new(false),
             head_start: Cell::new(head_start),
             slowdown: Cell::new(1),
             preemption: RefCell::default(),
@@ -155,6 +158,10 @@ impl Storage for Host {
         if self.is_set_up.get() {
             self.machine.borrow_mut().set_disk_faults(faults);
         }
+    }
+
+    fn set_frozen(&self, is_frozen: bool) {
+        self.is_frozen.set(is_frozen);
     }
 
     fn set_preemption(&self, how: Option<&Preemption>) -> u64 {

@@ -117,6 +117,7 @@ impl Parser<'_> {
         if self.tables.fault(kind.name).is_none() {
             self.validate_hosted_fault(entry);
         }
+        self.validate_pause(entry, kind);
         self.validate_reactive(entry, kind);
         let raw = &entry.value;
         let mut own: Vec<&str> = sections.protocol.iter().flat_map(|protocol| protocol.target_names()).collect();

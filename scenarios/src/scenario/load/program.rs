@@ -101,6 +101,16 @@ impl Parser<'_> {
         }
     }
 
+    /// Checks that a pause of only the processes has a kernel that could keep running.
+    pub(super) fn validate_pause(&mut self, fault: &Entry, kind: &FaultType) {
+        let Some(only) = fault.value.get("only").filter(|_| kind.name == "pause") else { return };
+        if !self.runs_programs() {
+            self.error(only.error("only programs have processes and a kernel").help("remove `only`"));
+        } else if let Some(effects) = fault.value.get("after-effects") {
+            self.error(effects.error("`after-effects` pauses the whole machine").help("remove it, or `only`"));
+        }
+    }
+
     /// Returns the further keys of `[clients]`.
     pub(super) fn client_params(&self) -> &'static [Param] {
         if self.runs_programs() { PROGRAM_CLIENTS } else { &[] }

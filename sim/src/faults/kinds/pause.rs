@@ -26,6 +26,15 @@ pub(super) const PAUSE: FaultType = FaultType {
             doc: "delay the pause by this many effects of the node (sampled from the range), so that it can interrupt \
                  a handler",
         },
+        Param {
+            name: "only",
+            shape: Shape::Choice(&[(
+                "processes",
+                "the kernel still accepts connections, acknowledges data and answers keepalives, as in `docker pause`",
+            )]),
+            default: DefaultValue::Absent,
+            doc: "for programs: the part of the machine that stops; by default all of it, like a suspended virtual machine",
+        },
     ],
     instantaneous: false,
     resolve,

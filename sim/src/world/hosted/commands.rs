@@ -65,7 +65,7 @@ impl Core<'_> {
 
     pub(super) fn accepts_commands(&self, machine: NodeId) -> bool {
         let machine = &self.machines[machine.index()];
-        machine.up && machine.paused.is_empty() && machine.stopped.is_empty()
+        machine.up && machine.paused.is_empty() && machine.frozen.is_empty() && machine.stopped.is_empty()
     }
 
     /// Returns the nodes that a type of fault skips, because their commands must complete.

@@ -17,6 +17,7 @@ mod applications;
 mod commands;
 mod control;
 mod final_reads;
+mod freezer;
 mod operator;
 mod pace;
 mod programs;

@@ -252,6 +252,13 @@ impl Machine for Kernel {
         Ok(std::mem::take(&mut self.outputs))
     }
 
+    fn run_network(&mut self) -> Result<(Vec<Packet>, Option<Instant>), Error> {
+        crate::cancellation::check()?;
+        let mut packets = Vec::new();
+        self.network.transmit(self.time.now, &mut |packet| packets.push(packet));
+        Ok((packets, self.network.deadline().map(|at| Instant::nanos(at.max(self.time.now)))))
+    }
+
     fn next_wakeup(&self) -> Option<Instant> {
         let of_file = |file: &Weak<File>| match &file.upgrade()?.kind {
             Kind::Timer(timer) => timer.borrow().next,

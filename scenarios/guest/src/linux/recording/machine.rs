@@ -242,6 +242,10 @@ impl Machine for Recorded {
         query!(self, Request::Run, Outputs)
     }
 
+    fn run_network(&mut self) -> Result<(Vec<Packet>, Option<Instant>), Error> {
+        query!(self, Request::RunNetwork, Network)
+    }
+
     fn next_wakeup(&self) -> Option<Instant> {
         // After a failure, the next run must come at once and report it.
         query!(self, Request::NextWakeup, Wakeup).unwrap_or(Some(Instant::ZERO))

@@ -60,6 +60,7 @@ pub(super) enum Request {
     Receive(Box<Packet>),
     WriteStdin(Box<[u8]>),
     Run,
+    RunNetwork,
     NextWakeup,
     Executables(Box<str>),
     HasNeighbors,
@@ -79,6 +80,7 @@ pub(super) enum Response {
     Names(Vec<String>),
     Machines(Vec<usize>),
     Outputs(Vec<Output>),
+    Network((Vec<Packet>, Option<Instant>)),
     Wakeup(Option<Instant>),
 }
 
@@ -124,6 +126,7 @@ impl Request {
             Request::Receive(packet) => machine.receive(Packet::clone(packet)),
             Request::WriteStdin(bytes) => machine.write_stdin(bytes),
             Request::Run => return machine.run().map(Response::Outputs),
+            Request::RunNetwork => return machine.run_network().map(Response::Network),
             Request::Executables(directory) => return Ok(Response::Names(machine.executables(directory))),
             Request::NextWakeup => return Ok(Response::Wakeup(machine.next_wakeup())),
         }
@@ -145,6 +148,9 @@ impl Request {
 
 impl Response {
     pub(super) fn bytes(&self) -> u64 {
+        if let Response::Network((packets, _)) = self {
+            return packets.iter().map(|packet| OVERHEAD + packet.payload_len()).sum();
+        }
         let Response::Outputs(outputs) = self else { return 0 };
         let data = |output: &Output| match output {
             Output::Packet(packet) => packet.payload_len(),

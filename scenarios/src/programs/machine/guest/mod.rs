@@ -181,6 +181,7 @@ impl Guest {
         };
         cluster.machines.borrow_mut().remove(&me);
         host.register(&cluster.hosts);
+        host.is_frozen.set(false);
         cluster.faults.borrow_mut().on_boot(me);
         observer::note_host(config.name(me), &host);
         let now = host.head_start.get().apply(io.monotonic);

@@ -1,6 +1,6 @@
 //! Runs a machine for one slice, and handles its outputs.
 
-use shaketable_guest::{Output, Probe};
+use shaketable_guest::{Output, Packet, Probe};
 use shaketable_sim::node::Milestone;
 use shaketable_sim::protocol::internal::ProgramEvent;
 
@@ -15,6 +15,10 @@ impl Guest {
     /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
     pub(in crate::programs) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
         self.set_time(io);
+        if self.host.is_frozen.get() {
+            self.run_network(io);
+            return Vec::new();
+        }
         if self.drive_race(io) {
             return Vec::new();
         }
@@ -40,11 +44,7 @@ impl Guest {
                 io.actions.extend(panic_advice(&format!("a command on {}", self.config.name(self.me)), line));
             }
             match output {
-                Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
-                Output::Packet(packet) => {
-                    self.note_suite_packet(&packet);
-                    self.send(packet, io);
-                }
+                Output::Packet(packet) => self.on_packet(packet, io),
                 Output::Stdout(line) if speaks && self.setup_input.is_none() && !is_sdk_banner(&line) => {
                     lines.push(line)
                 }
@@ -120,6 +120,23 @@ impl Guest {
         let wakeup = wakeups.into_iter().chain(others).flatten().min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines
+    }
+
+    /// Runs the kernel of a machine whose processes are paused.
+    fn run_network(&mut self, io: &mut Io<'_>) {
+        let result = self.host.machine.borrow_mut().run_network();
+        let (packets, wakeup) = result.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
+        packets.into_iter().for_each(|packet| self.on_packet(packet, io));
+        io.actions.extend(self.cluster.faults.borrow_mut().events.drain(..).map(Action::Program));
+        io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
+    }
+
+    fn on_packet(&mut self, packet: Packet, io: &mut Io<'_>) {
+        if Probe::is_receiver(&packet) {
+            return self.probes.receive(&packet, self.now);
+        }
+        self.note_suite_packet(&packet);
+        self.send(packet, io);
     }
 
     fn add_to_log(&mut self, line: &str, io: &mut Io<'_>) {

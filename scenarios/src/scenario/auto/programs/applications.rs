@@ -8,14 +8,18 @@ use shaketable_sim::faults::trigger::{Occasion, Phase, Trigger};
 use shaketable_sim::rng::Delay;
 use shaketable_sim::time::{Instant, Span};
 
-use super::builder::{Builder, Choice, STOPS, with_delay};
+use super::builder::{Builder, Choice, ONLY_PROCESSES, STOPS, with_delay};
 use crate::runtime::Driver;
 use crate::scenario::auto::disruption::fault;
 use crate::scenario::auto::sample::{log_uniform, percent, scale, weighted};
 
 /// The faults that leave a request without its response for a while.
-const DELAYS: &[Choice] =
-    &[(3, "pause", &[]), (2, "isolate", &[]), (2, "isolate", &[("direction", "out"), ("clients", "true")])];
+const DELAYS: &[Choice] = &[
+    (1, "pause", &[]),
+    (2, "pause", ONLY_PROCESSES),
+    (2, "isolate", &[]),
+    (2, "isolate", &[("direction", "out"), ("clients", "true")]),
+];
 
 pub(super) const CONNECTION_FAULTS: &[Choice] = &[
     (2, "reset-connection", &[]),

@@ -26,13 +26,17 @@ pub(super) const STOPS: &[Choice] = &[
     (1, "crash", &[("disk", "keep-unsynced")]),
 ];
 
+/// The parameters of a pause in which the kernel still responds, so that peers notice nothing.
+pub(super) const ONLY_PROCESSES: &[(&str, &str)] = &[("only", "processes")];
+
 pub(super) const STALLS: &[Choice] = &[
     (5, "isolate", &[]),
     (1, "isolate", &[("direction", "in")]),
     (1, "isolate", &[("direction", "out")]),
     (1, "isolate", &[("clients", "true")]),
     (1, "isolate", &[("direction", "out"), ("clients", "true")]),
-    (4, "pause", &[]),
+    (2, "pause", &[]),
+    (2, "pause", ONLY_PROCESSES),
     (6, "slow-disk", &[("by", "0s")]),
 ];
 

@@ -7,7 +7,7 @@ use shaketable_sim::rng::Delay;
 use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::time::{Instant, Span};
 
-use super::builder::{Builder, Choice, STALLS, STOPS, after, planned, with_delay};
+use super::builder::{Builder, Choice, ONLY_PROCESSES, STALLS, STOPS, after, planned, with_delay};
 use crate::scenario::auto::disruption::{Disruptions, fault};
 use crate::scenario::auto::sample::{multiple, percent, scale, weighted};
 
@@ -254,7 +254,8 @@ impl Builder<'_> {
 
     /// Deposes the leader, or the next one as soon as it is elected.
     pub(super) fn quick_failover(&mut self, start: Span) -> Span {
-        const DEPOSALS: &[Choice] = &[(4, "isolate", &[]), (2, "pause", &[]), (1, "kill", &[])];
+        const DEPOSALS: &[Choice] =
+            &[(4, "isolate", &[]), (1, "pause", &[]), (1, "pause", ONLY_PROCESSES), (1, "kill", &[])];
         let lasting = self.units(100, 300);
         if self.model.leaders && self.enables("triggers") && percent(self.rng, 40) {
             let (deposal, delay) = (self.fault(DEPOSALS, "it", lasting), self.short_delay());

@@ -10,7 +10,7 @@ use crate::runtime::Driver;
 use crate::scenario::auto::disruption::fault;
 use crate::scenario::auto::programs::OUTAGES;
 use crate::scenario::auto::programs::audits::POWER_LOSS;
-use crate::scenario::auto::programs::builder::{Builder, Choice, after, planned, with_delay};
+use crate::scenario::auto::programs::builder::{Builder, Choice, ONLY_PROCESSES, after, planned, with_delay};
 use crate::scenario::auto::programs::clocks::Direction;
 use crate::scenario::auto::sample::scale;
 
@@ -175,6 +175,12 @@ pub(super) fn long_pause(run: &mut Builder<'_>, node: &str, start: Span) {
     if run.scenario.has_peers() {
         run.inject(PAUSE, node, start, OUTAGE.min(run.longest_outage));
     }
+}
+
+/// The kernel still accepts connections and answers keepalives, so only a timeout of the request
+/// ends a client's wait.
+pub(super) fn paused_processes(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.inject(&[(1, "pause", ONLY_PROCESSES)], node, start, OUTAGE.min(run.longest_outage));
 }
 
 /// A pause of all nodes expires the same timeouts as an idle period, and costs no events. Clients,

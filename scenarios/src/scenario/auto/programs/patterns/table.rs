@@ -139,6 +139,7 @@ const OUTAGES: &[Action] = &[
     row("spaced restarts", Dependencies, Class::Long, faults::spaced_restarts),
     row("outage under load", Dependencies, Class::BesideTest, faults::outage_under_load),
     row("long pause", Holders, Class::Long, faults::long_pause),
+    row("paused processes", Roles, Class::Long, faults::paused_processes),
     row("outage", Roles, Class::Long, faults::outage),
     row("idle period", System, Class::Long, faults::idle_period),
     row("isolation", Holders, Class::Long, |run, node, start| conditions::isolation(run, node, start, |_, _, _| {})),
