@@ -265,3 +265,27 @@ fn an_application_needs_only_a_suite_or_only_a_scenario() {
         check(&[suite, scenario, ("FAILS", "test")], 1, "test --from 0 --known\nrun a.toml --strategy auto\n");
     }
 }
+
+#[test]
+#[cfg(unix)]
+fn gitlab_shows_the_tests_of_every_command() {
+    let pipeline = yaml("gitlab-application.yml");
+    let job = &pipeline["shaketable"];
+    let declared = job["artifacts"]["reports"]["junit"].as_str().expect("`artifacts:reports:junit`");
+    // The mock appends its command to the file of `--junit`.
+    let mock = r#"shaketable() {
+        local name=$1; while [ "$1" != --junit ]; do shift || return; done
+        mkdir -p "$(dirname "$2")"; echo "$name" >>"$2"
+    }"#;
+    let script = job["script"][0].as_str().expect("a script");
+    let script = format!("{mock}\n({script})\nfor file in {declared}; do echo $(cat \"$file\"); done | sort");
+    for (source, commands) in [("merge_request_event", "regress\nrun\ntest\n"), ("schedule", "hunt\nregress\ntest\n")] {
+        let folder = folder("gitlab-reports");
+        std::fs::create_dir_all(folder.join("scenarios/regressions")).expect("a folder");
+        common::file(&folder, "scenarios/regressions/case.toml", "");
+        let mut bash = std::process::Command::new("bash");
+        bash.args(["-ec", &script]).current_dir(&folder);
+        bash.envs([("CI_PIPELINE_SOURCE", source), ("SUITE", "pytest"), ("SCENARIO", "a.toml")]);
+        assert_eq!(String::from_utf8_lossy(&bash.output().expect("bash runs").stdout), commands);
+    }
+}

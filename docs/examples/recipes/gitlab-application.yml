@@ -46,18 +46,23 @@ shaketable:
       if [ -z "$SUITE$SCENARIO" ]; then echo "set SUITE or SCENARIO" >&2; exit 2; fi
       mkdir -p scenarios/regressions
       status=0
-      if [ -n "$(find scenarios/regressions -name '*.toml')" ]; then shaketable regress run || status=$?; fi
+      if [ -n "$(find scenarios/regressions -name '*.toml')" ]; then
+        shaketable regress run --junit shaketable-out/junit-regressions.xml || status=$?
+      fi
       if [ -n "$SUITE" ]; then
         if [ "$CI_PIPELINE_SOURCE" != schedule ]; then search="--from 0"; else search="--for 1h"; fi
         reports="--junit shaketable-out/junit.xml --report shaketable-out/suite.html"
         eval "shaketable test $search --known scenarios/regressions $reports -- $SUITE" || status=$?
       fi
+      reports="--junit shaketable-out/junit-scenario.xml --report shaketable-out/report.html"
       if [ -n "$SCENARIO" ] && [ "$CI_PIPELINE_SOURCE" != schedule ]; then
-        shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html || status=$?
+        shaketable run "$SCENARIO" --strategy auto --seeds 0..32 $reports || status=$?
       elif [ -n "$SCENARIO" ]; then
-        shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html || status=$?
+        shaketable hunt "$SCENARIO" --for 2h $reports || status=$?
       fi
       exit $status
   artifacts:
     when: always
     paths: [shaketable-out]
+    reports:
+      junit: shaketable-out/junit*.xml

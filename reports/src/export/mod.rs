@@ -19,8 +19,7 @@
 //! - Perfetto: <https://ui.perfetto.dev>, *Open trace file* (the file stays in the browser); or
 //!   `chrome://tracing`. The timeline has the roles and events of every node, operations, faults,
 //!   messages as arrows, and counters.
-//! - ShiViz: <https://bestchai.bitbucket.io/shiviz/>, *Try out ShiViz*. Paste the log, with
-//!   [`SHIVIZ_PARSER`] as the log parsing regular expression.
+//! - ShiViz: <https://bestchai.bitbucket.io/shiviz/>, *Try out ShiViz*, *Select a file*.
 //! - Mermaid: in a fence ` ```mermaid ` of Markdown, where GitHub and others draw it; or
 //!   <https://mermaid.live>.
 //! - Graphviz: `dot -Tsvg run.dot > run.svg`.

@@ -13,8 +13,9 @@ pub const SHIVIZ_PARSER: &str = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)";
 /// Host of messages that were dropped or held.
 const NETWORK: &str = "network";
 
-/// Writes a log for ShiViz. An event has two lines: its host with a vector clock, `HOST
-/// {"HOST":1}`, and what happened. [`SHIVIZ_PARSER`] is the regular expression for it.
+/// Writes a log for ShiViz. It opens with the two lines that ShiViz expects of a file:
+/// [`SHIVIZ_PARSER`], and an empty delimiter of executions. An event has two lines: its host with a
+/// vector clock, `HOST {"HOST":1}`, and what happened.
 ///
 /// - The hosts are the lanes. Messages that were dropped or held are on the host `network`, because
 ///   their receivers know nothing of them.
@@ -30,7 +31,7 @@ pub fn shiviz(recording: &Recording, places: &[Place]) -> String {
     let name = |host: usize| if host < recording.lanes.len() { view.lane_name(LaneAt(host as u32)) } else { NETWORK };
     let mut hosts = vec![vec![0_u64; recording.lanes.len() + 1]; recording.lanes.len() + 1];
     let mut clocks: Vec<Vec<u64>> = Vec::with_capacity(recording.events.len());
-    let mut log = String::new();
+    let mut log = format!("{SHIVIZ_PARSER}\n\n");
     for (place, event) in recording.placed() {
         let host = host(event);
         let mut clock = hosts[host].clone();

@@ -5,8 +5,10 @@ use crate::recording::{Event, LaneAt};
 
 type Clock = BTreeMap<String, u64>;
 
-/// Parses a log as ShiViz does: host and clock, then the text.
-fn parsed(log: &str) -> Vec<(String, Clock, String)> {
+/// Parses a file as ShiViz does: a pattern and a delimiter; then host and clock, and the text.
+fn parsed(file: &str) -> Vec<(String, Clock, String)> {
+    let [pattern, delimiter, log] = file.splitn(3, '\n').collect::<Vec<_>>()[..] else { panic!("no header: {file}") };
+    assert_eq!((pattern, delimiter), (r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)", ""));
     let lines: Vec<&str> = log.lines().collect();
     assert!(lines.len().is_multiple_of(2) && (log.is_empty() || log.ends_with('\n')));
     let pair = |pair: &[&str]| {
