@@ -205,7 +205,7 @@ impl FromStr for Span {
         let Some((_, scale)) = SPAN_UNITS.iter().find(|(name, _)| *name == unit) else {
             let what = if unit.is_empty() { "missing unit".to_owned() } else { format!("unknown unit `{unit}`") };
             return Err(ParseQuantityError(format!(
-                "{what}: write a duration as `150ms`, `1.5s` or `2min` (ns, us, ms, s, min, h)"
+                "{what}: write a duration such as `150ms`, `1.5s` or `2min` (ns, us, ms, s, min, h)"
             )));
         };
         scaled(number, *scale).map(Span).map_err(|why| ParseQuantityError(format!("{why} in the duration `{text}`")))
@@ -225,7 +225,7 @@ impl FromStr for Ppm {
         let scale = match unit {
             "%" => 10_000,
             "ppm" => 1,
-            _ => return Err(ParseQuantityError("write a percentage as `1%`, `0.05%` or `50ppm`".to_owned())),
+            _ => return Err(ParseQuantityError("write a percentage such as `1%`, `0.05%` or `50ppm`".to_owned())),
         };
         match scaled(number, scale) {
             Ok(parts) if parts <= 1_000_000 => Ok(Ppm(parts as u32)),
@@ -398,7 +398,7 @@ mod tests {
         }
         assert_eq!(
             "5".parse::<Span>().expect_err("no unit").to_string(),
-            "missing unit: write a duration as `150ms`, `1.5s` or `2min` (ns, us, ms, s, min, h)"
+            "missing unit: write a duration such as `150ms`, `1.5s` or `2min` (ns, us, ms, s, min, h)"
         );
     }
 }

@@ -56,7 +56,7 @@ impl Bound {
         let Some((figure, is_upper, rest)) =
             [("<=", true), ("≤", true), (">=", false), ("≥", false)].into_iter().find_map(split)
         else {
-            let help = "write `failover <= 500ms`, `succeeded >= 99.9%`, or `failover <= 500ms in 99%`";
+            let help = "write a bound such as `failover <= 500ms`, `succeeded >= 99.9%`, or `failover <= 500ms in 99%`";
             return Err(invalid("a bound needs `<=` or `>=`".to_owned(), help));
         };
         let (limit, share) = rest.split_once(" in ").map_or((rest, None), |(limit, share)| (limit, Some(share.trim())));

@@ -44,7 +44,7 @@ pub fn parse_table_naming(params: &[&[Param]], raw: &Raw, own: &[&str]) -> (Args
             },
             (None, DefaultValue::Required) => {
                 let missing = raw.error(format!("missing key `{}`", param.name));
-                errors.push(missing.help(format!("{}; write {}", param.doc, param.shape.example())));
+                errors.push(missing.help(format!("{}; {}", param.doc, param.shape.hint())));
             }
             (None, default) => {
                 if let Some(value) = default.value(&param.shape) {
@@ -134,15 +134,19 @@ impl Shape {
     }
 
     fn mismatch(&self, raw: &Raw) -> ParamError {
-        if let (Shape::Count(..) | Shape::Counts(..), Some(number)) = (self, raw.text())
-            && let Ok(number) = number.trim().trim_end_matches('%').trim_end().parse::<u64>()
-        {
-            return raw
-                .error(format!("expected {}, found a string", self.noun()))
-                .help(format!("write `{number}`, without quotes"));
+        let number = raw.text().filter(|_| matches!(self, Shape::Count(..) | Shape::Counts(..)));
+        let help = number.and_then(integer_hint).unwrap_or_else(|| self.hint());
+        raw.error(format!("expected {}, found {}", self.noun(), raw.noun())).help(help)
+    }
+
+    /// Says how to write a value. An example must not look like a correction of the user's value.
+    fn hint(&self) -> String {
+        match self {
+            Shape::Flag | Shape::Choice(_) | Shape::ChoiceOrTable(..) | Shape::Text => {
+                format!("write {}", self.example())
+            }
+            _ => format!("write a value such as {}", self.example()),
         }
-        let error = raw.error(format!("expected {}, found {}", self.noun(), raw.noun()));
-        error.help(format!("write {}", self.example()))
     }
 
     fn count(&self, raw: &Raw, low: u64, high: u64) -> Result<u64, ParamError> {
@@ -205,7 +209,7 @@ impl Shape {
     fn target(&self, raw: &Raw, own: &[&str]) -> Result<Target, Vec<ParamError>> {
         match &raw.kind {
             RawKind::List(targets) if targets.is_empty() => {
-                Err(vec![raw.error("the list of targets is empty").help(format!("write {}", self.example()))])
+                Err(vec![raw.error("the list of targets is empty").help(self.hint())])
             }
             RawKind::List(targets) => {
                 let mut targets = each(targets, |raw| one_target(raw, own))?;
@@ -221,7 +225,7 @@ impl Shape {
         if !target.speaks_of_clients() {
             return Ok(target);
         }
-        Err(vec![raw.error("clients are not allowed here: expected nodes").help(format!("write {}", self.example()))])
+        Err(vec![raw.error("clients are not allowed here: expected nodes").help(self.hint())])
     }
 
     fn delay(&self, raw: &Raw) -> Result<Delay, Vec<ParamError>> {
@@ -248,9 +252,22 @@ impl Shape {
             }
             unknown => {
                 let error = ParamError::new(entry.at.clone(), format!("unknown distribution `{}`", brief(unknown)));
-                Err(vec![error.help(format!("write {}", self.example()))])
+                Err(vec![error.help(self.hint())])
             }
         }
+    }
+}
+
+/// Returns the help for a string that resembles an integer.
+fn integer_hint(text: &str) -> Option<String> {
+    let digits = text.trim().trim_end_matches('%').trim_end();
+    match digits.replace(',', "").parse::<u64>().ok()?.to_string() {
+        number if number != digits => {
+            // `--set` splits `1,000` into `1` and `000`.
+            Some("write digits without commas or leading zeros; `_` may group them, as in `25_000`".to_owned())
+        }
+        number if text.contains('%') => Some(format!("write `{number}`, without quotes or `%`")),
+        number => Some(format!("write `{number}`, without quotes")),
     }
 }
 
@@ -400,11 +417,25 @@ mod tests {
                 "1: unknown key `noed` (did you mean `node`?)",
                 "6: unknown target `leadre` (did you mean `leader`?)",
                 "7: expected a target or a list of targets, found an integer \
-                 (write `\"leader\"`, `\"n1\"`, `\"not(leader)\"` or `[\"n1\", \"n2\"]`)",
-                "0: missing key `wait` (how long; write `\"150ms\"` or `[\"150ms\", \"300ms\"]`)",
-                "9: expected a percentage, found a float (write `\"5%\"` for a probability of 0.05, or `\"50ppm\"` for 0.00005)",
+                 (write a value such as `\"leader\"`, `\"n1\"`, `\"not(leader)\"` or `[\"n1\", \"n2\"]`)",
+                "0: missing key `wait` (how long; write a value such as `\"150ms\"` or `[\"150ms\", \"300ms\"]`)",
+                "9: expected a percentage, found a float (write a value such as `\"5%\"` for a probability of 0.05, or `\"50ppm\"` for 0.00005)",
             ]
         );
+    }
+
+    #[test]
+    fn a_hint_has_the_given_number_or_is_marked_as_an_example() {
+        let help = |kind| says(Shape::Count(1, 9_999).parse(&raw(0, kind))).concat();
+        let text = |text: &str| RawKind::Text(text.to_owned());
+        for kind in [RawKind::Other("a float"), RawKind::Flag(true), text("1k"), text("5.0"), text("")] {
+            assert!(help(kind).ends_with("(write a value such as `1`)"));
+        }
+        for given in ["000", "050", "1,000", "1,5"] {
+            assert!(help(text(given)).contains("without commas or leading zeros"), "{given}");
+        }
+        assert!(help(text(" 40")).ends_with("(write `40`, without quotes)"));
+        assert!(help(text("40%")).ends_with("(write `40`, without quotes or `%`)"));
     }
 
     #[test]

@@ -60,7 +60,7 @@ impl Parser<'_> {
                     raw.error(format!("`{}` needs the operations of clients", key.name)).help("let a test check it"),
                 );
             } else if matches!(value, Value::Table(bounds) if bounds.iter().next().is_none()) {
-                self.error(raw.error("no percentile has a bound").help("write `{ p99 = \"100ms\" }`"));
+                self.error(raw.error("no percentile has a bound").help("write a table such as `{ p99 = \"100ms\" }`"));
             }
             plan.clients.mix.set(key.stored, value.clone());
         }
@@ -141,8 +141,12 @@ impl Parser<'_> {
         let write_kinds = self.lines(raw.get("write-kinds"), "digest", "", |line| Some(line.to_owned()));
         let patterns = self.lines(raw.get("patterns"), "pattern", "", |line| Some(line.to_owned()));
         let waived = self.lines(raw.get("waived"), "doubt", "`regress refresh` writes this key", Doubt::read);
-        let failure_rates =
-            self.lines(raw.get("failure-rates"), "failure rate", "write `shifted 6 of 58`", FailureRate::read);
+        let failure_rates = self.lines(
+            raw.get("failure-rates"),
+            "failure rate",
+            "write a line such as `shifted 6 of 58`",
+            FailureRate::read,
+        );
         let checkpoints = self.lines(raw.get("checkpoints"), "checkpoint", CHECKPOINT, read_checkpoint);
         let meaning = self.meaning(raw);
         let provenance = match args.get("cpu") {
@@ -150,7 +154,12 @@ impl Parser<'_> {
                 model: args.get("execution-model").map_or(1, |_| args.count("execution-model")),
                 cpu: cpu.clone(),
                 files: self.lines(raw.get("files"), "file hash", "write `SHA256  PATH`", FileHash::read),
-                aims: self.lines(raw.get("aims"), "fault target", "write `fault 1 after-sync n1`", Aim::read),
+                aims: self.lines(
+                    raw.get("aims"),
+                    "fault target",
+                    "write a line such as `fault 1 after-sync n1`",
+                    Aim::read,
+                ),
                 search_seeds: args.get("search-seeds").map_or(SEARCH_SEEDS, |_| args.count("search-seeds")),
             }),
             _ => None,

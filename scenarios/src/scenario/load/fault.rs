@@ -49,12 +49,12 @@ fn fault_hint(entry: &Entry) -> Option<String> {
         ("type" | "kind" | "name", RawKind::Text(kind)) => {
             format!("the type is the key: write `{} = {{ … }}`", kind.escape_debug())
         }
-        ("delay" | "latency", _) => "write `slow-link = { by = \"100ms\", at = \"1s\" }`".to_owned(),
+        ("delay" | "latency", _) => "write a fault such as `slow-link = { by = \"100ms\", at = \"1s\" }`".to_owned(),
         ("join" | "leave" | "add-node" | "remove-node", _) => {
-            "write `reconfigure = { node = \"n1\", members = [\"n1\", \"n2\", \"n4\"], at = \"1s\" }`; `nodes` includes \
+            "write a fault such as `reconfigure = { node = \"n1\", members = [\"n1\", \"n2\", \"n4\"], at = \"1s\" }`; `nodes` includes \
              those that join later, and `members` in the protocol's table is the initial number".to_owned()
 }
-        ("restart" | "reboot", _) => "write `crash = { node = \"n1\", at = \"1s\", for = \"100ms\" }`".to_owned(),
+        ("restart" | "reboot", _) => "write a fault such as `crash = { node = \"n1\", at = \"1s\", for = \"100ms\" }`".to_owned(),
         _ => return None,
     })
 }
@@ -190,7 +190,7 @@ impl Parser<'_> {
         if written.is_empty() {
             let error = ParamError::new(entry.at.clone(), format!("`{}` has no injection time or trigger", entry.key));
             self.error(
-                error.help("write `at = \"5s\"`, `every = [\"1s\", \"3s\"]`, `when = { committed = 10 }`, `after = …` or `on-message = { kind = … }`"),
+                error.help("write a trigger such as `at = \"5s\"`, `every = [\"1s\", \"3s\"]`, `when = { committed = 10 }`, `after = …` or `on-message = { kind = … }`"),
             );
         }
         let first = written.first()?;

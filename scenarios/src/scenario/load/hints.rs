@@ -10,19 +10,21 @@ pub(super) fn of_key(key: &str, here: &str, params: &[&[Param]]) -> Option<Strin
         ("latency" | "delay", "disk") => "did you mean `sync`?",
         ("latency", _) if has("by") => "did you mean `by`?",
         ("link" | "links" | "region" | "regions", "network") => {
-            "a distant link is a `[[fault]]`: write `slow-link = { from = [\"n1\", \"n2\"], to = \"n3\", both = true, \
+            "a distant link is a `[[fault]]`, such as `slow-link = { from = [\"n1\", \"n2\"], to = \"n3\", both = true, \
              by = \"40ms\", at = \"0s\", permanent = true }`"
         }
         ("between", "partition") => {
-            "write `groups = [[\"n1\"], [\"n2\", \"n3\"]]`; for a single link, use \
+            "write a key such as `groups = [[\"n1\"], [\"n2\", \"n3\"]]`; for a single link, use \
              `cut = { from = \"leader\", to = \"follower\", both = true, … }`"
         }
-        ("between", _) if has("both") => "write `from = \"n1\", to = \"n2\", both = true`",
+        ("between", _) if has("both") => "write keys such as `from = \"n1\", to = \"n2\", both = true`",
         ("pre-vote" | "prevote" | "check-quorum", _) if has("elections") => {
             "set `elections` to `\"plain\"`, `\"check-quorum\"` or `\"pre-vote\"`"
         }
         ("clients", "clients") => "did you mean `count`?",
-        ("p50" | "p90" | "p99", "expect") => return Some(format!("write `max-latency = {{ {key} = \"200ms\" }}`")),
+        ("p50" | "p90" | "p99", "expect") => {
+            return Some(format!("write a bound such as `max-latency = {{ {key} = \"200ms\" }}`"));
+        }
         _ => return None,
     };
     Some(help.to_owned())
@@ -37,7 +39,7 @@ pub(super) fn of_value(entry: &Entry, here: &str) -> Option<&'static str> {
             Some("write one number, or compare several with `run FILE --set nodes=3,5`")
         }
         ("crash", "disk", RawKind::Text(text)) if text == "wipe" => {
-            Some("the loss of a disk is another fault: write `wipe = { node = \"n1\", at = \"1s\", for = \"1s\" }`")
+            Some("the loss of a disk is another fault, such as `wipe = { node = \"n1\", at = \"1s\", for = \"1s\" }`")
         }
         _ => None,
     }

@@ -64,7 +64,7 @@ impl Parser<'_> {
             for (key, example) in [("duration", "\"30s\""), ("nodes", "3")] {
                 if self.root.get(key).is_none() {
                     let error = self.root.error(format!("missing key `{key}`"));
-                    self.error(error.help(format!("programs and saved cases need it; write `{key} = {example}`")));
+                    self.error(error.help(format!("programs and saved cases need it, as in `{key} = {example}`")));
                 }
             }
             return;

@@ -16,7 +16,8 @@ use crate::scenario::Scenario;
 /// The most items of each of these lists.
 const MAX_ITEMS: usize = 200;
 
-const EXAMPLE: &str = "write `sequence = [{ when = { node = \"n2\", role = \"leader\" } }, { returns = \"c1#1\" }]`";
+const EXAMPLE: &str =
+    "write steps such as `sequence = [{ when = { node = \"n2\", role = \"leader\" } }, { returns = \"c1#1\" }]`";
 
 fn validate(figure: &Figure, protocol: &ProtocolType, plan: &Plan) -> Result<(), Invalid> {
     figure.validate(protocol.milestones, plan.nodes, plan.clients.count)
