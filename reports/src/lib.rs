@@ -87,7 +87,7 @@ pub use {
     text::blame::blamed_text,
     text::brief::brief,
     text::cause::causal_slice,
-    text::check::{checked, checked_all},
+    text::check::{checked, checked_all, checked_in_full},
     text::ci::{ci_github, ci_github_log, ci_human, ci_junit},
     text::event_text::{Length, describe_event},
     text::hunt::hunted_text,

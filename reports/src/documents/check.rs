@@ -5,7 +5,7 @@ use shaketable_sim::sort::CompactSort;
 use crate::documents::format::{Cell, Details, Document, Part, Section, Table, details_that_fit};
 use crate::results::check::Checked;
 use crate::results::exit::Exit;
-use crate::text::check::{checked, wrong};
+use crate::text::check::{checked_in_full, wrong};
 use crate::text::{Style, Tint, counted, grouped};
 
 /// Width of drawings on a page, in columns.
@@ -31,7 +31,7 @@ impl Checked {
             tint: tint(one.exit()),
             title: one.name.clone(),
             text: match one.judged {
-                Ok(_) => checked(one, WIDTH, Style::Plain),
+                Ok(_) => checked_in_full(one, WIDTH, Style::Plain),
                 Err(_) => wrong(one, Style::Plain),
             },
             page: None,

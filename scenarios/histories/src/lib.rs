@@ -163,10 +163,10 @@ fn check_loaded(
         let has_symbols = ![Format::Ndjson, Format::Csv].map(Format::name).contains(&format);
         history.initial = if has_symbols { initial.clone() } else { typed::without_symbols(initial.clone()) };
     }
-    if history.initial != Value::Nil && !model.has_initial {
-        let given = format!("the model `{}` does not take an initial value", model.name);
-        return Err(vec![Mistake::new(0, given, "only registers and map entries have initial values")]);
-    }
+    history.initial = model.initial.given(history.initial.clone()).map_err(|allowed| {
+        let initial = value::cut(&history.initial.to_string(), 40);
+        vec![Mistake::new(0, format!("the model `{}` does not take the initial value {initial}", model.name), allowed)]
+    })?;
     if let Some(mistake) = not_asked(model, &history) {
         return Err(vec![mistake]);
     }

@@ -266,6 +266,8 @@ pub(crate) struct Names {
     values: Vec<Value>,
     /// What objects hold at first: the value without a number.
     initial: Value,
+    /// Whether the store returns nil for a deleted entry, although the initial value is another.
+    pub(crate) has_absent: bool,
     /// Service whose operations and results the values are part of, if it is a user's own.
     pub(crate) service: Option<&'static WorkloadType>,
 }

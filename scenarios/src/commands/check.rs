@@ -28,7 +28,7 @@ use crate::input::forbid_restart_if_piped;
 use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
-use crate::scenario::files;
+use crate::scenario::history_files;
 
 #[derive(Args, Debug)]
 #[command(after_long_help = about())]
@@ -67,6 +67,8 @@ pub(crate) struct Check {
     pub(crate) strict_cas: bool,
 
     /// Initial value of every register and map entry, such as `0` [default: nil]
+    ///
+    /// Counters always start at 0, and collections empty.
     #[arg(long, value_parser = parse_value, allow_hyphen_values = true, value_name = "VALUE")]
     pub(crate) initial: Option<Value>,
 
@@ -196,7 +198,7 @@ pub(super) fn check(args: &Check, look: &Look) -> io::Result<Exit> {
     if !args.report.can_be_written() {
         return Ok(Exit::Usage);
     }
-    let (paths, wrong_paths, notes) = files::histories(&args.paths);
+    let (paths, wrong_paths, notes) = history_files::histories(&args.paths);
     tell(&wrong_paths);
     tell(&notes);
     let of = paths.len();

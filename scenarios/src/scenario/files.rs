@@ -1,11 +1,10 @@
 //! Finds scenario files in folders, and reads them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use shaketable_histories::stores::{self, JEPSEN_FILES};
 use shaketable_reports::command;
 use shaketable_sim::sort::CompactSort;
 use toml::de::DeTable;
@@ -162,7 +161,7 @@ fn embedded(path: &Path, tables: &Tables) -> Vec<PathBuf> {
     below.map(|(name, _)| PathBuf::from(name)).collect()
 }
 
-fn cannot_read(path: &Path, error: &io::Error) -> String {
+pub(super) fn cannot_read(path: &Path, error: &io::Error) -> String {
     format!("error: cannot read {}: {error}\n", Selection::of(path).file.display())
 }
 
@@ -235,90 +234,13 @@ fn first_steps(tables: &Tables) -> String {
     )
 }
 
-/// Extensions of history files, before `.gz` if they are compressed.
-const HISTORIES: [&str; 9] = [".ndjson", ".jsonl", ".json", ".edn", ".log", ".txt", ".csv", ".tsv", ".jepsen"];
-
-/// Files that only the folder of a test of Jepsen has.
-const OF_JEPSEN: [&str; 4] = ["results.edn", "test.edn", "test.jepsen", "jepsen.log"];
-
-/// Returns the history files, each once, and messages about folders that cannot be read or contain
-/// no history. A folder stands for the histories below it; a note names its other files. A
-/// report of etcd is returned as its directory.
-pub(crate) fn histories(paths: &[PathBuf]) -> (Vec<PathBuf>, String, String) {
-    let (mut files, mut wrong, mut known) = (Vec::new(), String::new(), BTreeSet::new());
-    let mut skipped = Vec::new();
-    for path in paths {
-        let mut below = Vec::new();
-        if let Some(report) = stores::report_of(path) {
-            files.extend(known.insert(report.clone()).then_some(report));
-            continue;
-        }
-        if !path.is_dir() {
-            known.insert(path.clone());
-            files.push(path.clone()); // A file given twice is read twice.
-            continue;
-        }
-        let walked = walk(path, &|_| true, &mut below);
-        let (mut found, mut others) = histories_among(&below);
-        let reports: BTreeSet<PathBuf> = found.iter().filter_map(|file| stores::report_of(file)).collect();
-        found.iter_mut().for_each(|file| *file = stores::report_of(file).unwrap_or_else(|| file.clone()));
-        let is_attachment = |file: &mut PathBuf| reports.iter().any(|report| stores::is_attachment(file, report));
-        others.extend(found.extract_if(.., is_attachment));
-        // The log may replace the `test.jepsen` of an interrupted test.
-        let is_log = |file: &Path| JEPSEN_FILES[2..].iter().any(|name| file.ends_with(name));
-        others.retain(|file| !(is_log(file) && found.contains(&file.with_file_name(JEPSEN_FILES[1]))));
-        if let Err((path, error)) = walked {
-            wrong += &cannot_read(&path, &error);
-        } else if found.is_empty() {
-            let ends = HISTORIES.map(|end| format!("*{end}")).join(", ");
-            wrong += &format!("error: no history found in {}: directories are searched for {ends}\n", path.display());
-        }
-        files.extend(found.into_iter().filter(|file| known.insert(file.clone())));
-        skipped.extend(others.iter().map(|file| file.strip_prefix(path).unwrap_or(file).display().to_string()));
-    }
-    let mut notes = String::new();
-    if !skipped.is_empty() && wrong.is_empty() {
-        let more = if skipped.len() > 5 { format!(" and {} others", skipped.len() - 5) } else { String::new() };
-        skipped.truncate(5);
-        notes = format!(
-            "note: skipped {}{more}: their names indicate that they are not histories, or are duplicates\n",
-            skipped.join(", ")
-        );
-    }
-    (files, wrong, notes)
-}
-
-/// Divides files into histories and others. The folder of a test of Jepsen has its history in
-/// several formats, and the logs of nodes and of checkers below it.
-fn histories_among(files: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
-    let name = |file: &Path| {
-        let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
-        name.strip_suffix(".gz").unwrap_or(&name).to_owned()
-    };
-    let is_of_jepsen = |file: &&PathBuf| OF_JEPSEN.contains(&name(file).as_str());
-    let tests: BTreeSet<&Path> = files.iter().filter(is_of_jepsen).filter_map(|file| file.parent()).collect();
-    let mut stored: BTreeMap<&Path, &PathBuf> = BTreeMap::new();
-    for file in JEPSEN_FILES.iter().flat_map(|wanted| files.iter().filter(move |file| name(file) == *wanted)) {
-        if let Some(test) = file.parent().filter(|folder| tests.contains(folder)) {
-            stored.entry(test).or_insert(file);
-        }
-    }
-    files.iter().cloned().partition(|file| {
-        let name = name(file);
-        let is_common = [".log", ".txt", ".json", ".csv", ".tsv"].iter().any(|end| name.ends_with(end));
-        match file.ancestors().find_map(|folder| stored.get(folder)) {
-            Some(history) if history.parent() == file.parent() && JEPSEN_FILES.contains(&name.as_str()) => {
-                *history == file
-            }
-            Some(history) if history.parent() != file.parent() && is_common => false,
-            _ => HISTORIES.iter().any(|end| name.ends_with(end)) && !is_of_jepsen(&file),
-        }
-    })
-}
-
 /// Adds all files below a folder whose names are wanted, sorted. Hidden files and folders are
 /// skipped.
-fn walk(folder: &Path, is_wanted: &dyn Fn(&str) -> bool, files: &mut Vec<PathBuf>) -> Result<(), (PathBuf, io::Error)> {
+pub(super) fn walk(
+    folder: &Path,
+    is_wanted: &dyn Fn(&str) -> bool,
+    files: &mut Vec<PathBuf>,
+) -> Result<(), (PathBuf, io::Error)> {
     let within = |error| (folder.to_owned(), error);
     let entries = fs::read_dir(folder).map_err(within)?;
     let mut paths =
@@ -386,23 +308,6 @@ mod tests {
         for (name, saved) in [("latin.toml", latin), ("16.toml", sixteen)] {
             assert_eq!(read(name, &saved).as_ref(), Ok(&plain), "{name}");
         }
-    }
-
-    #[test]
-    fn a_test_of_jepsen_has_one_history() {
-        let wanted = ["a/history.edn", "b/test.jepsen", "c/jepsen.log", "c/mine.log", "d/history.txt", "d/X.NDJSON.gz"];
-        let others = [
-            "a/test.jepsen",
-            "a/n1/db.log",
-            "a/n1/config.json",
-            "a/elle/G0.txt",
-            "a/independent/1/results.edn",
-            "b/jepsen.log",
-            "e/results.edn",
-            "x.png",
-        ];
-        let paths = |names: &[&str]| names.iter().map(PathBuf::from).collect::<Vec<_>>();
-        assert_eq!(histories_among(&[paths(&others), paths(&wanted)].concat()), (paths(&wanted), paths(&others)));
     }
 
     #[test]

@@ -5,6 +5,7 @@ pub(crate) mod case_record;
 pub(crate) mod checks;
 pub(crate) mod describe;
 pub(crate) mod files;
+pub(crate) mod history_files;
 pub(crate) mod load;
 pub(crate) mod origin;
 pub(crate) mod render;

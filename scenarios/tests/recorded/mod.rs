@@ -1,9 +1,11 @@
 //! Tests that `check` reads the histories that other tools record, and passes none that it did not
 //! understand.
 
+mod absent;
 mod ambiguities;
 mod etcd;
 mod limits;
+mod screen;
 
 use std::fs;
 use std::path::Path;
@@ -287,4 +289,17 @@ fn an_interrupted_test_is_read_from_its_most_complete_file() {
     file(&folder, "history.edn", "");
     fs::write(folder.join("test.jepsen"), &stored).expect("a file");
     assert_path(path, "", 1, "`history.edn` has only 0");
+}
+
+#[test]
+fn only_the_history_of_a_jepsen_test_is_checked() {
+    let folder = folder("recorded-jepsen-folder");
+    fs::create_dir_all(folder.join("independent/1")).expect("a folder");
+    for test in [folder.clone(), folder.join("independent/1")] {
+        file(&test, "history.edn", &edn(&[("write", ":value 1", ""), ("read", "", "")]));
+        file(&test, "results.edn", "{:valid? false}");
+        file(&test, "notes.txt", "The leader was isolated twice.");
+    }
+    let text = assert_path(folder.to_str().expect("text"), "", 1, "notes.txt");
+    assert_eq!(text.matches("not linearizable  ").count(), 1, "{text}");
 }

@@ -10,15 +10,41 @@ use crate::text::{Style, Tint, also_in_lines, counted};
 /// Maximum length of an operation or answer, in columns.
 const LONGEST: usize = 60;
 
+/// How much of the evidence is shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    /// That against the selected level, as far as it fits on a screen.
+    Screen,
+    /// That against all levels.
+    Full,
+}
+
+impl Extent {
+    /// Returns the number of items to show of a list, of which a screen takes `most`.
+    fn limit(self, most: usize) -> usize {
+        if self == Extent::Screen { most } else { usize::MAX }
+    }
+}
+
 /// A checked history for a terminal:
 ///
 /// 1. one line with the result,
 /// 2. a drawing of the operations that contradict each other,
-/// 3. if several levels were checked, a table of them,
-/// 4. for transactions, the anomalies.
+/// 3. if several levels were checked, a line for each,
+/// 4. for transactions, the anomaly that violates the selected level, and the names of the others.
 ///
-/// Errors in the file are written by [`wrong`].
+/// Long lists are cut. Errors in the file are written by [`wrong`].
 pub fn checked(checked: &Checked, width: usize, style: Style) -> String {
+    checked_to(Extent::Screen, checked, width, style)
+}
+
+/// Like [`checked`], with the evidence against all levels.
+#[doc(hidden)]
+pub fn checked_in_full(checked: &Checked, width: usize, style: Style) -> String {
+    checked_to(Extent::Full, checked, width, style)
+}
+
+fn checked_to(extent: Extent, checked: &Checked, width: usize, style: Style) -> String {
     let name = &checked.name;
     let judged = match &checked.judged {
         Ok(judged) => judged,
@@ -33,8 +59,8 @@ pub fn checked(checked: &Checked, width: usize, style: Style) -> String {
         Judged::Holds { .. } => (Tint::Good, (*asked).to_owned(), String::new()),
         Judged::Violated(violation) => {
             let drawn = match violation {
-                Violation::Contradiction(found) => picture::contradiction(found, asked, width, style),
-                Violation::Exclusion(found) => picture::exclusion(found, width, style),
+                Violation::Contradiction(found) => picture::contradiction(found, asked, extent, width, style),
+                Violation::Exclusion(found) => picture::exclusion(found, extent, width, style),
                 Violation::Anomaly(_) => String::new(),
             };
             (Tint::Bad, format!("not {asked}"), drawn)
@@ -48,9 +74,8 @@ pub fn checked(checked: &Checked, width: usize, style: Style) -> String {
     let word = style.paint(tint, &format!("{word:<16}"));
     let mut text = format!("{word}  {name}   {size}\n");
     let notes = judged.notes.iter().map(|note| paragraph(&format!("note: {note}"), width)).collect();
-    for part in
-        [more, notes, table::levels(&judged.found, width, style), table::anomalies(&judged.found.anomalies, width)]
-    {
+    let levels = table::levels(&judged.found, extent, width, style);
+    for part in [more, notes, levels, table::anomalies(&judged.found, extent, width)] {
         if !part.is_empty() {
             text += &format!("\n{part}");
         }
@@ -116,6 +141,14 @@ impl Act {
 /// Shortens a long text by its middle.
 fn short(text: &str) -> String {
     crate::text::columns::cut_middle(text, LONGEST)
+}
+
+/// Says that a list has more items, or nothing if it has none.
+fn omitted(count: usize, noun: &str, columns: usize, width: usize) -> String {
+    if count == 0 {
+        return String::new();
+    }
+    indented(columns, &format!("({} not shown; `--format json` has all)", counted(count as u64, noun)), width)
 }
 
 /// Wraps text to `width`, indented by two columns.

@@ -43,11 +43,43 @@ pub struct Model {
     pub(crate) judge: Judge,
     /// Returns whether the model has all operations of a history.
     pub(crate) fits: fn(&'static Model, &History) -> bool,
-    /// Whether its objects can hold something at first.
-    pub(crate) has_initial: bool,
+    /// The state of its objects before the first operation.
+    pub(crate) initial: Initial,
     /// Workload of the service, if it is a user's own. The names of its operations are those that
     /// it prints.
     pub(crate) service: Option<&'static WorkloadType>,
+}
+
+/// The initial state of a model's objects. A read may return nil for it, as for an absent key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Initial {
+    /// Nil, or the value that the user gives.
+    Chosen,
+    Zero,
+    EmptyText,
+    EmptyCollection,
+    /// A state that no value stands for, such as a free lock.
+    Implicit,
+}
+
+impl Initial {
+    /// Returns the value that a history starts with if the user gives this one.
+    ///
+    /// # Errors
+    /// If objects cannot start with it: what they start with instead.
+    pub(crate) fn given(self, value: Value) -> Result<Value, &'static str> {
+        match (self, &value) {
+            (Initial::Chosen, _) => Ok(value),
+            (_, Value::Nil) | (Initial::Zero, Value::Int(0)) => Ok(Value::Nil),
+            (Initial::EmptyText, Value::Text(text)) if text.is_empty() => Ok(Value::Nil),
+            (Initial::EmptyCollection, Value::List(items) | Value::Set(items)) if items.is_empty() => Ok(Value::Nil),
+            (Initial::Zero, _) => Err("counters start at 0; record another start as a first `add`"),
+            (Initial::EmptyText | Initial::EmptyCollection, _) => {
+                Err("its objects start empty; record their contents as the first operations")
+            }
+            (Initial::Implicit, _) => Err("only registers and map entries have initial values"),
+        }
+    }
 }
 
 /// An operation of a model.

@@ -4,7 +4,7 @@ use shaketable_reports::{Finding, Findings, Judged, Violation};
 use shaketable_sim::check::intern::Table;
 
 use super::lookalikes;
-use super::model::Model;
+use super::model::{Initial, Model};
 use crate::calls::{Fate, History, key_shown};
 use crate::value::{Value, cut};
 
@@ -16,8 +16,10 @@ pub(crate) fn hints(model: &Model, history: &History, found: &Findings) -> Vec<S
     };
     let alike = lookalikes::values(history);
     let is_explained = alike.is_some() || !lookalikes::names(history).is_empty();
-    let lacks_initial =
-        !is_explained && model.has_initial && history.initial == Value::Nil && found.levels.iter().any(reads_initial);
+    let lacks_initial = !is_explained
+        && model.initial == Initial::Chosen
+        && history.initial == Value::Nil
+        && found.levels.iter().any(reads_initial);
     let initial =
         lacks_initial.then(|| "if this is the initial value, pass it with `--initial`; the default is nil".to_owned());
     let eventual = (model.name == "set" && history.calls.iter().any(|call| call.is_final)).then(|| {

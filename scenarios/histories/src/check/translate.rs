@@ -4,8 +4,8 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::Spec;
 
 use super::custom;
-use super::model::{Model, argument};
-use crate::calls::{Fate, History, MOST_MISTAKES, key_shown};
+use super::model::{Initial, Model, argument};
+use crate::calls::{Call, Fate, History, MOST_MISTAKES, key_shown};
 use crate::event::Mistake;
 use crate::value::{Names, Value, cut};
 
@@ -17,6 +17,9 @@ pub(crate) trait Translate {
     /// Whether results repeat values from arguments, rather than values computed from several of
     /// them.
     const VERBATIM: bool = true;
+
+    /// The state of objects before the first operation.
+    const INITIAL: Initial = Initial::Implicit;
 
     /// Whether an operation without an argument has its process for one.
     const PROCESS_BY_DEFAULT: bool = false;
@@ -102,6 +105,8 @@ fn each_call(
     convert: &mut Convert<'_>,
 ) -> Result<Names, Vec<Mistake>> {
     let mut names = Names::of(model.service, &history.initial);
+    let finds_nil = |call: &Call| history.f(call) == "get" && matches!(call.fate, Fate::Answered(Value::Nil, _));
+    names.has_absent = history.initial != Value::Nil && history.calls.iter().any(finds_nil);
     let mut mistakes = Vec::new();
     for place in 0..history.calls.len() as u32 {
         if mistakes.len() == MOST_MISTAKES {

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::calls::History;
 use crate::check::judge::{LINEARIZABLE, linearizable};
-use crate::check::model::{Judge, Model, Verb, optional, verb};
+use crate::check::model::{Initial, Judge, Model, Verb, optional, verb};
 use crate::check::translate::{Translate, fits};
 
 const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
@@ -19,7 +19,7 @@ const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'sta
         levels: &[LINEARIZABLE],
         judge: linearizable::<T>,
         fits: fits::<T>,
-        has_initial: false,
+        initial: T::INITIAL,
         service: None,
     }
 }
@@ -31,14 +31,14 @@ const fn ordered<T: Translate>(name: &'static str, doc: &'static str, verbs: &'s
 
 /// Creates a model of registers or entries of maps, which has weaker levels, too.
 const fn cells(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
-    Model { levels: &weaker::LEVELS, judge: weaker::judge, has_initial: true, ..model::<cell::Words>(name, doc, verbs) }
+    Model { levels: &weaker::LEVELS, judge: weaker::judge, ..model::<cell::Words>(name, doc, verbs) }
 }
 
 /// Creates a model of transactions.
 const fn transactions<O: transactions::Micro>(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
     let fits = |_, history: &History| transactions::fits::<O>(history);
     let judge = transactions::judge::<O>;
-    Model { name, doc, verbs, levels: &transactions::LEVELS, judge, fits, has_initial: O::HAS_INITIAL, service: None }
+    Model { name, doc, verbs, levels: &transactions::LEVELS, judge, fits, initial: O::INITIAL, service: None }
 }
 
 /// Creates a model whose histories are judged without a search. The first level is the default.
@@ -50,7 +50,7 @@ const fn direct(
     judge: Judge,
     fits: fn(&'static Model, &History) -> bool,
 ) -> Model {
-    Model { name, doc, verbs, levels, judge, fits, has_initial: false, service: None }
+    Model { name, doc, verbs, levels, judge, fits, initial: Initial::Implicit, service: None }
 }
 
 /// All models. A model whose operations are part of another's comes before that one. Of several
@@ -80,24 +80,30 @@ pub(crate) static MODELS: &[Model] = &[
             verb("append", "a string", ""),
         ],
     ),
-    ordered::<counter::Words>(
-        "counter",
-        "counters: read and add; initially 0",
-        &[
-            verb("read", "", "the sum, a non-negative integer"),
-            verb("add", counter::AMOUNT, ""),
-            verb("add-and-get", counter::AMOUNT, "the sum, a non-negative integer"),
-        ],
-    ),
-    model::<signed::Words>(
-        "signed-counter",
-        "signed counters: read and add; initially 0",
-        &[
-            verb("read", "", "the sum, an integer"),
-            verb("add", SIGNED, ""),
-            verb("add-and-get", SIGNED, "the sum, an integer"),
-        ],
-    ),
+    Model {
+        fits: counter::fits::<counter::Words>,
+        ..ordered::<counter::Words>(
+            "counter",
+            "counters: read and add; initially 0",
+            &[
+                verb("read", "", "the sum, a non-negative integer, or nil if it is 0"),
+                verb("add", counter::AMOUNT, ""),
+                verb("add-and-get", counter::AMOUNT, "the sum, a non-negative integer"),
+            ],
+        )
+    },
+    Model {
+        fits: counter::fits::<signed::Words>,
+        ..model::<signed::Words>(
+            "signed-counter",
+            "signed counters: read and add; initially 0",
+            &[
+                verb("read", "", "the sum, an integer, or nil if it is 0"),
+                verb("add", SIGNED, ""),
+                verb("add-and-get", SIGNED, "the sum, an integer"),
+            ],
+        )
+    },
     ordered::<list::Words>(
         "list",
         "append-only lists: read and append; initially empty",
@@ -122,7 +128,7 @@ pub(crate) static MODELS: &[Model] = &[
                 verb("add-and-tell", "a value", "true if the value was absent, otherwise false"),
                 verb("remove", "a value", ""),
                 verb("remove-and-tell", "a value", "true if the value was present, otherwise false"),
-                verb("contains", "a value", "true or false"),
+                verb("contains", "a value", "true, or else false or nil"),
                 verb("read", "", "a set or list of values, or nil if it is empty"),
             ],
         )
@@ -132,18 +138,21 @@ pub(crate) static MODELS: &[Model] = &[
         "FIFO queues; initially empty",
         &[verb("enqueue", SOME_VALUE, ""), verb("dequeue", "", "the value, or nil if it was empty")],
     ),
-    direct(
-        "unordered-queue",
-        "unordered queues: every enqueued value is dequeued exactly once; initially empty",
-        &[
-            verb("enqueue", SOME_VALUE, ""),
-            verb("dequeue", "", "the value, or nil if it was empty"),
-            verb("drain", "", "a list of all remaining values"),
-        ],
-        &[LINEARIZABLE],
-        bag::judge,
-        |_, _| true,
-    ),
+    Model {
+        initial: Initial::EmptyCollection,
+        ..direct(
+            "unordered-queue",
+            "unordered queues: every enqueued value is dequeued exactly once; initially empty",
+            &[
+                verb("enqueue", SOME_VALUE, ""),
+                verb("dequeue", "", "the value, or nil if it was empty"),
+                verb("drain", "", "a list of all remaining values"),
+            ],
+            &[LINEARIZABLE],
+            bag::judge,
+            |_, _| true,
+        )
+    },
     model::<stack::Words>(
         "stack",
         "LIFO stacks; initially empty",
@@ -228,14 +237,20 @@ pub(crate) static MODELS: &[Model] = &[
         offsets::judge,
         |_, _| true,
     ),
-    direct(
-        "broadcast",
-        "eventually consistent broadcast: reads may be stale, but final reads have every acknowledged message",
-        &[verb("broadcast", "a message", ""), verb("read", "", "a list or set of messages, or nil if there is none")],
-        &["convergent"],
-        broadcast::judge,
-        broadcast::fits,
-    ),
+    Model {
+        initial: Initial::EmptyCollection,
+        ..direct(
+            "broadcast",
+            "eventually consistent broadcast: reads may be stale, but final reads have every acknowledged message",
+            &[
+                verb("broadcast", "a message", ""),
+                verb("read", "", "a list or set of messages, or nil if there is none"),
+            ],
+            &["convergent"],
+            broadcast::judge,
+            broadcast::fits,
+        )
+    },
     Model {
         judge: etcd::judge,
         ..model::<etcd::Words<true>>(

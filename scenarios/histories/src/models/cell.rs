@@ -3,6 +3,7 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::cell::{Action, Cell, Op, Ret};
 
+use crate::check::model::Initial;
 use crate::check::translate::Translate;
 use crate::value::{Names, Value};
 
@@ -11,11 +12,13 @@ pub(super) struct Words;
 
 impl Translate for Words {
     type Spec = Cell;
+    const INITIAL: Initial = Initial::Chosen;
 
     fn op(verb: &str, key: Key, argument: &Value, names: &mut Names) -> Option<Op> {
         let action = match verb {
             "read" | "get" => Action::Read,
             "write" | "put" => Action::Write(names.non_nil(argument)),
+            "delete" if names.has_absent => Action::Write(names.non_nil(&Value::Nil)),
             "delete" => Action::Write(None),
             "cas" => {
                 let (expect, new) = argument.pair()?;

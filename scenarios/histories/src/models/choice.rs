@@ -165,10 +165,14 @@ pub(crate) fn guess(history: &History) -> Result<&'static Model, Mistake> {
         }
         several => {
             let names: Vec<&str> = several.iter().map(|model| model.name).collect();
+            let (given, purpose) = match several.iter().any(fits) {
+                true => ("several models support", ""),
+                false => ("no model accepts the values of", " to locate the invalid values"),
+            };
             Err(Mistake::new(
                 line,
-                format!("several models support {}{more}", shown.join(", ")),
-                format!("choose one with `--model`: {}", names.join(", ")),
+                format!("{given} {}{more}", shown.join(", ")),
+                format!("choose one with `--model`{purpose}: {}", names.join(", ")),
             ))
         }
     }

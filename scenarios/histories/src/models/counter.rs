@@ -4,7 +4,9 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::counter::{self, Action, Counter};
 use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
 
-use crate::check::translate::Translate;
+use crate::calls::{Call, Fate, History};
+use crate::check::model::{Initial, Model};
+use crate::check::translate::{self, Translate};
 use crate::value::{Names, Value};
 
 /// `read`, `add`, `add-and-get`.
@@ -14,8 +16,19 @@ pub(super) struct Words;
 /// sums stop growing.
 pub(super) const AMOUNT: &str = "an integer from 0 to 4294967295";
 
+/// Returns whether a history looks like that of a counter. Sets and registers return nil too, so a
+/// history with such a read needs both an addition and a sum.
+pub(super) fn fits<T: Translate>(model: &'static Model, history: &History) -> bool {
+    let reads = || history.calls.iter().filter(|call| history.f(call) == "read");
+    let is_nil = |call: &Call| matches!(call.fate, Fate::Answered(Value::Nil, _));
+    let is_sum = |call: &Call| history.f(call) != "add" && matches!(call.fate, Fate::Answered(Value::Int(_), _));
+    let is_evident = || reads().count() < history.calls.len() && history.calls.iter().any(is_sum);
+    (!reads().any(is_nil) || is_evident()) && translate::fits::<T>(model, history)
+}
+
 impl Translate for Words {
     type Spec = UnrecordedResults<Counter>;
+    const INITIAL: Initial = Initial::Zero;
     const VERBATIM: bool = false;
 
     fn op(verb: &str, key: Key, argument: &Value, _: &mut Names) -> Option<Op<counter::Op>> {
@@ -30,7 +43,11 @@ impl Translate for Words {
     }
 
     fn ret(op: &Op<counter::Op>, answer: &Value, _: &mut Names) -> Option<Ret<counter::Ret>> {
-        if op.heard { answer.count().map(|sum| Ret(Some(counter::Ret(sum)))) } else { Some(Ret(None)) }
+        match answer {
+            _ if !op.heard => Some(Ret(None)),
+            Value::Nil if matches!(op.op.action, Action::Read) => Some(Ret(Some(counter::Ret(0)))),
+            sum => sum.count().map(|sum| Ret(Some(counter::Ret(sum)))),
+        }
     }
 
     fn shown(ret: &Ret<counter::Ret>, _: &Names) -> Option<String> {

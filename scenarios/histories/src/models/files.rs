@@ -4,6 +4,7 @@ use shaketable_sim::id::Key;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::files::{Action, Files, Op, Ret};
 
+use crate::check::model::Initial;
 use crate::check::translate::Translate;
 use crate::value::{Names, Value};
 
@@ -12,6 +13,7 @@ pub(super) struct Words;
 
 impl Translate for Words {
     type Spec = Files;
+    const INITIAL: Initial = Initial::EmptyCollection;
 
     fn op(verb: &str, key: Key, argument: &Value, names: &mut Names) -> Option<Op> {
         let arguments = match argument {

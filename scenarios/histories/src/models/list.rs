@@ -4,6 +4,7 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::list::{self, Action, List};
 use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
 
+use crate::check::model::Initial;
 use crate::check::translate::Translate;
 use crate::value::{Names, Value};
 
@@ -12,6 +13,7 @@ pub(super) struct Words;
 
 impl Translate for Words {
     type Spec = UnrecordedResults<List>;
+    const INITIAL: Initial = Initial::EmptyCollection;
 
     fn op(verb: &str, key: Key, argument: &Value, names: &mut Names) -> Option<Op<list::Op>> {
         let (action, heard) = match verb {

@@ -103,7 +103,11 @@ impl LogNames {
                 ("send", [log, sent]) => action.batches.push((self.logs.number(log), vec![self.record(sent)?])),
                 ("poll", [Value::Map(found)]) => {
                     for (log, records) in found {
-                        let Value::List(records) = records else { return None };
+                        let records = match records {
+                            Value::List(records) => records.as_slice(),
+                            Value::Nil => &[],
+                            _ => return None,
+                        };
                         action.polled.push(action.batches.len());
                         let (_, batch) = action.batches.push_mut((self.polled(log), Vec::new()));
                         for record in records {

@@ -13,7 +13,7 @@ use shaketable_sim::spec::Spec;
 use super::ordered;
 use crate::calls::{Call, History};
 use crate::check::custom::{rest, text, words};
-use crate::check::model::{CheckOptions, Model, Verb, optional};
+use crate::check::model::{CheckOptions, Initial, Model, Verb, optional};
 use crate::check::translate::{Translate, each};
 use crate::event::Mistake;
 use crate::value::{Names, Value};
@@ -31,7 +31,7 @@ pub(super) fn model(workload: &'static WorkloadType) -> Model {
         judge,
         // Report an impossible result as such, instead of saying that no model fits.
         fits: |model, history| history.calls.iter().all(|call| reads(model.service, history, call)),
-        has_initial: false,
+        initial: Initial::Implicit,
         service: Some(workload),
     }
 }

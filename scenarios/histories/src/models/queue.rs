@@ -3,6 +3,7 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::queue::{Action, Op, Queue, Ret};
 
+use crate::check::model::Initial;
 use crate::check::translate::Translate;
 use crate::value::{Names, Value};
 
@@ -11,6 +12,7 @@ pub(super) struct Words;
 
 impl Translate for Words {
     type Spec = Queue;
+    const INITIAL: Initial = Initial::EmptyCollection;
 
     fn op(verb: &str, key: Key, argument: &Value, names: &mut Names) -> Option<Op> {
         let action = match verb {

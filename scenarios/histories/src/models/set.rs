@@ -15,7 +15,7 @@ use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
 use crate::calls::{Call, Fate, History};
 use crate::check::direct::{Blame, element, told, typed};
 use crate::check::judge::{findings, linearizable};
-use crate::check::model::{CheckOptions, Model};
+use crate::check::model::{CheckOptions, Initial, Model};
 use crate::check::translate::{Translate, each};
 use crate::event::Mistake;
 use crate::value::{Names, Value};
@@ -79,6 +79,7 @@ pub(super) struct Words;
 
 impl Translate for Words {
     type Spec = UnrecordedResults<Set>;
+    const INITIAL: Initial = Initial::EmptyCollection;
 
     fn op(verb: &str, key: Key, argument: &Value, names: &mut Names) -> Option<Op<set::Op>> {
         let mut element = || names.number(argument).into();
@@ -108,6 +109,7 @@ impl Translate for Words {
                 set::Ret::Elements(numbers)
             }
             (Action::Read, _) => return None,
+            (Action::Contains(_), Value::Nil) => set::Ret::Bool(false),
             (_, Value::Bool(answer)) => set::Ret::Bool(*answer),
             (_, _) => return None,
         };

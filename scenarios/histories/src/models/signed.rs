@@ -4,6 +4,7 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::signed::{self, Action, SignedCounter};
 use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
 
+use crate::check::model::Initial;
 use crate::check::translate::Translate;
 use crate::value::{Names, Value};
 
@@ -12,6 +13,7 @@ pub(super) struct Words;
 
 impl Translate for Words {
     type Spec = UnrecordedResults<SignedCounter>;
+    const INITIAL: Initial = Initial::Zero;
     const VERBATIM: bool = false;
 
     fn op(verb: &str, key: Key, argument: &Value, _: &mut Names) -> Option<Op<signed::Op>> {
@@ -28,6 +30,7 @@ impl Translate for Words {
     fn ret(op: &Op<signed::Op>, answer: &Value, _: &mut Names) -> Option<Ret<signed::Ret>> {
         match answer {
             _ if !op.heard => Some(Ret(None)),
+            Value::Nil if matches!(op.op.action, Action::Read) => Some(Ret(Some(signed::Ret(0)))),
             Value::Int(sum) => Some(Ret(Some(signed::Ret(*sum)))),
             _ => None,
         }

@@ -3,6 +3,7 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::string::{Action, Op, Ret, Str, Text};
 
+use crate::check::model::Initial;
 use crate::check::translate::Translate;
 use crate::value::{Names, Value};
 
@@ -18,6 +19,7 @@ fn text(value: &Value) -> Option<Text> {
 
 impl Translate for Words {
     type Spec = Str;
+    const INITIAL: Initial = Initial::EmptyText;
     const VERBATIM: bool = false;
 
     fn op(verb: &str, key: Key, argument: &Value, _: &mut Names) -> Option<Op> {

@@ -8,8 +8,8 @@ use crate::commands::overwrite::check;
 use crate::commands::regress::Regress;
 use crate::output::junit::Junit;
 use crate::output::report_file::Report;
-use crate::scenario::files;
 use crate::scenario::tables::Tables;
+use crate::scenario::{files, history_files};
 
 /// Checks that no output option of a command names one of its input files.
 ///
@@ -47,7 +47,7 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
             [merge::shard_files(&args.paths), args.baseline.known.clone()].concat()
         }),
         Command::Check(args) => {
-            check(&[report(&args.report), args.junit.output()], &|| files::histories(&args.paths).0)
+            check(&[report(&args.report), args.junit.output()], &|| history_files::histories(&args.paths).0)
         }
         Command::Replay(args) => {
             let outputs = [

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 use shaketable_guest::Job;
-use shaketable_reports::{Judged, Style, checked};
+use shaketable_reports::{Judged, Style, checked_in_full};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
@@ -89,7 +89,7 @@ impl RecordedHistory {
                 verdict if verdict.is_untested() => report(model, PropertyState::Declared),
                 Judged::Undecided { why, .. } => Action::Abort(format!("the history check is inconclusive: {why}")),
                 Judged::Violated(_) => {
-                    let text = checked(&result, WIDTH, Style::Plain);
+                    let text = checked_in_full(&result, WIDTH, Style::Plain);
                     let details = text.split_once('\n').unwrap_or_default().1.trim_matches('\n');
                     let story = format!("the recorded history is not {}\n{details}", found.asked);
                     report(model, PropertyState::Violated(story))

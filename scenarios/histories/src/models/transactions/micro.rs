@@ -8,7 +8,7 @@ use shaketable_sim::check::transactions::{Checkable, Key, ListOp, RegisterOp, Va
 
 use crate::calls::History;
 use crate::check::judge::linearizability;
-use crate::check::model::Model;
+use crate::check::model::{Initial, Model};
 use crate::models::map;
 use crate::value::{Names, Value};
 
@@ -16,8 +16,8 @@ use crate::value::{Names, Value};
 pub(crate) trait Micro: Checkable {
     /// Name of the operation that changes an object.
     const CHANGES: &'static str;
-    /// Whether objects can hold something at first.
-    const HAS_INITIAL: bool;
+    /// The state of objects before the first transaction.
+    const INITIAL: Initial;
 
     fn change(key: Key, value: Number) -> Self;
 
@@ -34,7 +34,7 @@ pub(crate) trait Micro: Checkable {
 
 impl Micro for ListOp {
     const CHANGES: &'static str = "append";
-    const HAS_INITIAL: bool = false;
+    const INITIAL: Initial = Initial::EmptyCollection;
 
     fn change(key: Key, value: Number) -> ListOp {
         ListOp::Append { key, value }
@@ -61,7 +61,7 @@ impl Micro for ListOp {
 
 impl Micro for RegisterOp {
     const CHANGES: &'static str = "w";
-    const HAS_INITIAL: bool = true;
+    const INITIAL: Initial = Initial::Chosen;
 
     fn change(key: Key, value: Number) -> RegisterOp {
         RegisterOp::Write { key, value }
