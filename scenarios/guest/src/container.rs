@@ -44,6 +44,9 @@ pub struct Container {
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
+    /// Whether an init process passes signals to the program, a new volume keeps the hard links of
+    /// the image, and a refused `chroot` counts as a missing feature.
+    pub is_as_measured: bool,
     /// Whether jobs report [`crate::Output::JobText`], and Ruby takes their output for a terminal.
     pub follows_progress: bool,
 }

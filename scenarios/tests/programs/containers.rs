@@ -145,15 +145,16 @@ fn a_stop_sends_the_signal_and_kills_after_the_grace_period() {
 #[test]
 fn a_restart_policy_replaces_restart() {
     let app = App::new("restart-policy");
-    for (code, policy, starts) in [
-        (1, "condition: none, max_attempts: 3", 1),
-        (0, "condition: on-failure", 1),
-        (1, "condition: on-failure, max_attempts: 2, window: 5s", 3),
-        (0, "max_attempts: 1", 2),
-        (0, "condition: any, max_attempts: 1, window: 1s, delay: 4s", 4),
+    for (code, policy, model, starts) in [
+        (1, "condition: none, max_attempts: 3", "", 1),
+        (0, "condition: on-failure", "", 1),
+        (1, "condition: on-failure, max_attempts: 2, window: 5s", "", 3),
+        (0, "max_attempts: 1", "", 2),
+        (0, "condition: any, max_attempts: 1, window: 1s, delay: 4s", "", 2),
+        (0, "condition: any, max_attempts: 1, window: 1s, delay: 4s", "execution-model = 6", 4),
     ] {
         let keys = format!("restart: always, deploy: {{restart_policy: {{{policy}}}}}");
-        let log = app.write(&[(&format!("echo up $$; sleep 2; exit {code}"), &keys)], "").log();
+        let log = app.write(&[(&format!("echo up $$; sleep 2; exit {code}"), &keys)], model).log();
         assert_eq!(log.split('|').filter(|line| *line == "up 1").count(), starts, "{policy}: {log}");
     }
 }

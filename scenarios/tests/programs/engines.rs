@@ -125,7 +125,7 @@ fn an_image_is_copied_once_for_each_build_and_shares_its_layers() {
     assert_eq!(inodes, [inodes[0]; 2]);
     host.rebuild(1);
     assert_contains(&host.expect(&replay, &[], 1), &["exactly as recorded"]);
-    assert_eq!(host.shell("cut -d' ' -f1 calls | sort -u"), "image\nsave\n");
+    assert_eq!(host.shell("cut -d' ' -f1 calls | sort -u"), "image\nsave\nversion\n");
     host.rebuild(3);
     host.shell("truncate -s 9000 image.tar");
     assert_contains(&host.expect(RUN, &[], 2), &["cannot take `app:1` from `podman`", "truncated"]);
@@ -168,7 +168,7 @@ secrets: {s: {environment: A}}
     let host = Host::new("build", compose);
     file(&host.0, ".env", "A=1");
     host.expect("run --build", &[], 2);
-    let calls = host.shell("grep -v '^image' calls | sed \"s|$(pwd -P)|.|g\"");
+    let calls = host.shell("grep -v '^image' calls | sed '2,${/^version/d}' | sed \"s|$(pwd -P)|.|g\"");
     let expected = "version\nbuildx version\nbuild --tag front --load --file=- -- .\nFROM scratch\nbuildx version\n\
                     build --tag shop-api --load --target=t \
                     --build-arg=A=1 --secret=id=s,env=BUILD_SECRET_0 --build-context=b=docker-image://front \

@@ -93,7 +93,7 @@ fn entry_points_and_commands_combine_as_in_docker() {
         &[
             ("", "entry {ip} it's cmd."),
             ("command = '--name {name}'", "entry {ip} it's --name b."),
-            ("command = ''", "entry {ip} it's."),
+            ("command = ''", "entry {ip} it's cmd."),
             ("entrypoint = 'entry own'", "entry own."),
             (&(script("echo argv $0") + "entrypoint = ''"), "argv sh"),
             ("setup = 'entry setup'", "entry setup."),

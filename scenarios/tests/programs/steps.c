@@ -128,6 +128,8 @@ static void step(const char *word, char *operand) {
     else if IS("mkdir") must(mkdir(operand, 0777) == 0, operand);
     else if IS("rmdir") must(rmdir(operand) == 0, operand);
     else if IS("rename") { char *from = strsep(&operand, ":"); must(rename(from, operand) == 0, from); }
+    else if IS("chroot") must(chroot(operand) == 0, "chroot");
+    else if IS("once") { if (open(operand, O_CREAT | O_EXCL, 0644) >= 0) exit(sleep(2)); }
     else if IS("list") list(operand);
     else if IS("state") report_state();
     else if IS("serve") serve(operand);

@@ -203,7 +203,7 @@ impl Reader<'_> {
             let documents = self.documents(&file.with(self.directory.join(&path)), sections)?;
             let found = documents.iter().find_map(|document| get(document, "services"));
             services = found.cloned().unwrap_or(file.with(Value::Null));
-            scope.directory = parent(&path);
+            scope.extending.get_or_insert(std::mem::replace(&mut scope.directory, parent(&path)));
         }
         let known = entries(&services)?;
         let Some((_, base)) = known.iter().find(|(key, _)| *key.value == name.value) else {

@@ -6,6 +6,7 @@
 //!
 //! Every value keeps its position, so that later stages can report errors there.
 
+mod bases;
 mod build;
 mod dotenv;
 mod host_mounts;
@@ -99,8 +100,14 @@ pub struct Request {
     pub omitted: Vec<String>,
     /// If there are any, all other services are omitted.
     pub selected: Vec<String>,
-    /// Whether to read the contents of `build`.
+    /// The service that `docker compose run` would name. It needs no profile, and no replicas.
+    pub named: Option<String>,
+    /// Whether to read the contents of `build`, and `pull_policy`.
     pub builds: bool,
+    /// The images that are needed besides those of the enabled services.
+    pub images: Vec<String>,
+    /// Whether `delay` and `window` of a restart policy apply. Compose ignores them.
+    pub obeys_restart_times: bool,
 }
 
 /// The result of reading a project.
@@ -110,6 +117,8 @@ pub struct Project {
     pub services: Vec<Service>,
     /// The images to build, in order, if the request asks for them.
     pub builds: Vec<crate::image::Build>,
+    /// When to pull the image of each enabled service, likewise.
+    pub pulls: BTreeMap<String, crate::image::Pull>,
     /// The files that were read.
     pub sources: Vec<Source>,
     /// The reasons why the project is invalid.
@@ -202,7 +211,7 @@ pub struct Service {
     pub network: Networking,
     /// The fixed IPv4 address.
     pub address: Option<Spanned>,
-    /// The number of containers, at least 1.
+    /// The number of containers. Only [`Request::named`] can have 0.
     pub replicas: Option<Spanned<u64>>,
     /// The services that start first, by name.
     pub depends_on: BTreeMap<String, Spanned<Condition>>,

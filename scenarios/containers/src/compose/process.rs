@@ -89,6 +89,10 @@ impl Reader<'_> {
         for (key, value) in self.keys(node, &POLICY)? {
             match &*key.value {
                 "condition" => policy.condition = self.parsed(value, "`none`, `on-failure` or `any`", condition)?,
+                name @ ("delay" | "window") if !self.obeys_restart_times => {
+                    self.duration(value)?;
+                    self.warn_once(None, &key.at, &format!("`{name}` of `restart_policy` is ignored, as Compose does"));
+                }
                 "delay" => policy.delay = self.duration(value)?,
                 "window" => policy.window = self.duration(value)?,
                 _ => policy.max_attempts = self.count(value)?,

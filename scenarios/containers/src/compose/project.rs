@@ -8,7 +8,7 @@ use super::layers::{Definition, Layer, Sections};
 use super::reader::{Reader, get, suggest};
 use super::service::Draft;
 use super::yaml::Node;
-use super::{Error, Host, Project, Request, Secrets, Source, Spanned};
+use super::{Error, Host, Project, Request, Secrets, Service, Source, Spanned};
 
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
@@ -17,6 +17,7 @@ pub fn read(request: &Request, start: usize, host: &dyn Host) -> Project {
     let Some(first) = request.files.first() else { return Project::default() };
     let mut reader = Reader::new(host, first.value.parent().unwrap_or(Path::new("")), start);
     reader.secrets = host.secrets_base().map(|base| Secrets::new(host, base));
+    reader.obeys_restart_times = request.obeys_restart_times;
     let result = reader.files(request);
     reader.project.stored = reader.stored.take();
     reader.report(result);
@@ -63,6 +64,15 @@ fn as_entered(directory: &Path, host: &dyn Host) -> PathBuf {
     if real(&entered) == real(directory) { entered } else { real(directory) }
 }
 
+impl Service {
+    /// Returns the services that it depends on, also through its network.
+    fn needed(&self) -> impl Iterator<Item = &str> {
+        let owner = self.network.mode.as_ref().and_then(|mode| mode.value.strip_prefix("service:"));
+        let linked = self.network.links.values().map(|service| &*service.value);
+        self.depends_on.keys().map(String::as_str).chain(linked).chain(owner)
+    }
+}
+
 impl Reader<'_> {
     fn files(&mut self, request: &Request) -> Result<(), Error> {
         let files = self.select_files(request)?;
@@ -77,11 +87,16 @@ impl Reader<'_> {
             self.collect(file, &mut sections)?;
         }
         self.declare_resources(&sections)?;
+        let compatibility = self.variable("COMPOSE_COMPATIBILITY").unwrap_or_default().to_lowercase();
+        self.has_legacy_names = ["1", "t", "true", "y"].contains(&compatibility.trim());
         let mut drafts = Vec::new();
         let mut profiles = BTreeSet::from(["*".to_owned()]);
         for definition in sections.get("services") {
-            drafts.push(self.draft(definition, request, &name, &mut profiles)?);
+            let is_named = request.named.as_ref() == Some(&definition.name.value);
+            profiles.extend(self.profiles(definition)?);
+            drafts.push(self.draft(definition, request, &name, is_named)?);
         }
+        self.enable_dependencies(&mut drafts, sections.get("services"), request, &name)?;
         let services = sections.get("services").iter().map(|service| service.name.value.clone()).collect();
         for (kind, given, known) in [
             ("service", &[&request.omitted[..], &request.selected].concat(), services),
@@ -92,8 +107,8 @@ impl Reader<'_> {
                 return Err(suggest(error, name, known.iter().map(String::as_str)));
             }
         }
-        self.resolve(drafts, &name, &sections);
-        if request.builds { self.builds(&sections, &name) } else { Ok(()) }
+        self.resolve(drafts, &name, &sections, request);
+        if request.builds { self.builds(&sections, &name, &request.images) } else { Ok(()) }
     }
 
     fn project_name(&mut self, documents: &[Node]) -> Result<String, Error> {
@@ -108,13 +123,47 @@ impl Reader<'_> {
         Ok(name.trim_start_matches(['-', '_']).to_owned())
     }
 
-    /// Applies the layers of a service, if it is enabled. Adds its profiles to `known`.
+    fn profiles(&mut self, definition: &Definition) -> Result<Vec<String>, Error> {
+        let mut profiles = Vec::new();
+        for Layer { node, scope } in &definition.layers {
+            let Some(node) = get(node, "profiles") else { continue };
+            profiles.extend(self.within(scope, |reader| reader.texts(node))?.into_iter().map(|profile| profile.value));
+        }
+        Ok(profiles)
+    }
+
+    /// Enables the services that the named one needs, if they share one of its profiles. As in
+    /// `docker compose run`, the other services of these profiles do not start.
+    fn enable_dependencies(
+        &mut self,
+        drafts: &mut [Draft],
+        definitions: &[Definition],
+        request: &Request,
+        project: &str,
+    ) -> Result<(), Error> {
+        let find = |name: &str| definitions.iter().position(|definition| definition.name.value == name);
+        let Some(named) = request.named.as_deref().and_then(find) else { return Ok(()) };
+        let (profiles, mut pending) = (self.profiles(&definitions[named])?, vec![named]);
+        while let Some(index) = pending.pop() {
+            for other in Vec::from_iter(drafts[index].service.needed().filter_map(find)) {
+                if drafts[other].is_inactive
+                    && self.profiles(&definitions[other])?.iter().any(|it| profiles.contains(it))
+                {
+                    drafts[other] = self.draft(&definitions[other], request, project, true)?;
+                    pending.push(other);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies the layers of a service, if it is enabled. One that `is_named` needs no profile.
     fn draft(
         &mut self,
         definition: &Definition,
         request: &Request,
         project: &str,
-        known: &mut BTreeSet<String>,
+        is_named: bool,
     ) -> Result<Draft, Error> {
         let Definition { name, layers } = definition;
         let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
@@ -122,11 +171,7 @@ impl Reader<'_> {
             let error = Error::new(&name.at, format!("invalid service name `{}`", name.value));
             return Err(error.help("use letters, digits, `.`, `_` and `-`"));
         }
-        let mut profiles = Vec::new();
-        for (node, scope) in layers.iter().filter_map(|layer| Some((get(&layer.node, "profiles")?, &layer.scope))) {
-            profiles.extend(self.within(scope, |reader| reader.texts(node))?.into_iter().map(|profile| profile.value));
-        }
-        known.extend(profiles.clone());
+        let profiles = self.profiles(definition)?;
         let enabled = match &request.profiles[..] {
             [] => self.variable("COMPOSE_PROFILES").unwrap_or_default(),
             given => given.join(","),
@@ -135,7 +180,7 @@ impl Reader<'_> {
         let mut draft = Draft::default();
         draft.service.name = name.clone();
         draft.scope = layers[0].scope.clone();
-        let is_selected = request.selected.contains(&name.value);
+        let is_selected = is_named || request.selected.contains(&name.value);
         if request.omitted.contains(&name.value) || !(is_selected || request.selected.is_empty()) {
             draft.service.replicas = Some(name.with(0));
         } else if !is_selected && !profiles.is_empty() && !enabled.split(',').map(str::trim).any(selects) {
@@ -153,14 +198,16 @@ impl Reader<'_> {
     }
 
     /// Adds the enabled services to the project.
-    fn resolve(&mut self, mut services: Vec<Draft>, project: &str, sections: &Sections) {
+    fn resolve(&mut self, mut services: Vec<Draft>, project: &str, sections: &Sections, request: &Request) {
         let names = |keep: &dyn Fn(&Draft) -> bool| -> BTreeSet<String> {
             services.iter().filter(|draft| keep(draft)).map(|draft| draft.service.name.value.clone()).collect()
         };
         let all = names(&|_| true);
         let active = names(&|draft| !draft.is_inactive);
         let enabled = &active - &names(&|draft| draft.service.replicas.as_ref().is_some_and(|count| count.value == 0));
-        services.retain(|draft| enabled.contains(&draft.service.name.value));
+        let named = request.named.as_ref().filter(|name| !request.omitted.contains(name));
+        services
+            .retain(|draft| enabled.contains(&draft.service.name.value) || named == Some(&draft.service.name.value));
         let result = self.connect(
             services.iter_mut().map(|draft| &mut draft.service).collect(),
             sections.get("networks"),

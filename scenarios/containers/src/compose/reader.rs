@@ -35,6 +35,10 @@ pub(super) struct Reader<'a> {
     /// `None` if secrets are inserted like other values.
     pub(super) secrets: Option<Secrets<'a>>,
     pub(super) is_masking: bool,
+    /// Whether `COMPOSE_COMPATIBILITY` selects the names of Compose 1.
+    pub(super) has_legacy_names: bool,
+    /// As [`super::Request::obeys_restart_times`].
+    pub(super) obeys_restart_times: bool,
     /// The variables that each variable of `.env` is built from.
     pub(super) ingredients: BTreeMap<String, BTreeSet<String>>,
     /// The variables of `secrets`, and those of `.env` that contain a secret one.
@@ -112,6 +116,8 @@ impl<'a> Reader<'a> {
             warned,
             secrets: None,
             is_masking: false,
+            has_legacy_names: false,
+            obeys_restart_times: false,
             ingredients: BTreeMap::new(),
             derived: BTreeSet::new(),
             stored: RefCell::default(),
@@ -150,6 +156,15 @@ impl<'a> Reader<'a> {
             let column = before.chars().rev().take_while(|letter| *letter != '\n').count() + 1;
             self.project.warnings.push(format!("{}:{line}:{column}: {message}", source.path.display()));
         }
+    }
+
+    /// Reads a value of a service that may not run, without warnings.
+    pub(super) fn quietly<T>(&mut self, read: impl FnOnce(&mut Self) -> T) -> T {
+        let (warned, count) = (self.warned.clone(), self.project.warnings.len());
+        let result = read(self);
+        self.warned = warned;
+        self.project.warnings.truncate(count);
+        result
     }
 
     pub(super) fn count_bytes(&mut self, at: &Position, bytes: usize) -> Result<(), Error> {
@@ -313,7 +328,10 @@ impl<'a> Reader<'a> {
 
     /// Reads a boolean key of a mapping.
     pub(super) fn flag(&mut self, mapping: &Node, key: &str, default: bool) -> Result<bool, Error> {
-        let Some(node) = get(mapping, key) else { return Ok(default) };
+        get(mapping, key).map_or(Ok(default), |node| self.boolean(node))
+    }
+
+    pub(super) fn boolean(&mut self, node: &Node) -> Result<bool, Error> {
         let flag = self.parsed(node, "`true` or `false`", |text| match &*text.to_lowercase() {
             "true" | "yes" | "y" | "on" => Some(true),
             "false" | "no" | "n" | "off" => Some(false),

@@ -17,6 +17,8 @@ pub(super) const DOTENV: &str = ".env";
 pub(super) struct Scope {
     /// The start of relative paths. Like `env_files`, it is relative to [`Reader::directory`].
     pub(super) directory: PathBuf,
+    /// In a file that `extends` has brought: the `directory` of the extending project.
+    pub(super) extending: Option<PathBuf>,
     /// The variables of `env_files`.
     pub(super) defaults: Rc<Variables>,
     /// Earlier lists take precedence, and within a list later files do.

@@ -66,7 +66,10 @@ impl Reader<'_> {
                 ("entrypoint", Value::Null) => service.entrypoint = None,
                 (_, Value::Null) => {}
                 ("init" | "stdin_open" | "stop_grace_period" | "stop_signal" | "tty" | "ulimits", _) => {}
-                ("build", _) => service.build = Some(key.with(format!("{project}-{}", service.name.value))),
+                ("build", _) => {
+                    let [name, _] = self.default_images(project, &service.name.value);
+                    service.build = Some(key.with(name));
+                }
                 (key, _) => {
                     let result = self.setting(draft, key, value);
                     self.report(result);

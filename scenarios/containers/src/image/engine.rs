@@ -29,6 +29,8 @@ pub struct Engine {
 pub struct Build {
     /// The name of the image.
     pub image: String,
+    /// The default name with the other separator, which Compose 1 and Compose 2 disagree on.
+    pub other_name: Option<String>,
     /// A directory or a URL.
     pub context: PathBuf,
     /// The images of other services that it starts from.
@@ -39,6 +41,18 @@ pub struct Build {
     pub environment: Vec<(String, String)>,
     /// The standard input, for `--file=-`.
     pub input: String,
+}
+
+/// When an image is pulled.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub enum Pull {
+    /// Never.
+    Never,
+    /// If no engine has it.
+    #[default]
+    IfMissing,
+    /// Each time.
+    Always,
 }
 
 impl fmt::Display for Engine {
@@ -73,14 +87,27 @@ impl Engine {
     /// # Errors
     /// If none does.
     pub fn running(engines: &[Engine]) -> Result<&Engine, Error> {
-        let mut help = format!("start Docker, install Podman, or set {VARIABLE} to the command of either");
+        let mut failure = None;
         for engine in engines {
-            match engine.query(&["version"]) {
-                Ok(_) => return Ok(engine),
-                Err(error) => help += &format!("; {error}"),
+            match engine.check() {
+                Ok(()) => return Ok(engine),
+                Err(error) => failure = failure.or(Some(error)),
             }
         }
-        Err(Error::new("no container engine is available").help(help))
+        let other = format!("set {VARIABLE} to the command of an engine");
+        Err(match failure {
+            Some(Error { message, help }) => Error::new(message)
+                .help(format!("no container engine is available: {}; or {other}", help.unwrap_or_default())),
+            None => {
+                Error::new("no container engine is available").help(format!("install Docker or Podman, or {other}"))
+            }
+        })
+    }
+
+    /// Fails with the engine's own words if it does not respond.
+    pub(super) fn check(&self) -> Result<(), Error> {
+        let help = format!("`{self} version` must succeed, so the engine must run, and this user needs access to it");
+        self.query(&["version"]).map(drop).map_err(|error| error.help(help))
     }
 
     fn command(&self, arguments: &[&str]) -> Command {
@@ -107,6 +134,12 @@ impl Engine {
         reference::check(name)?;
         let id = self.query(&["image", "inspect", "--format", "{{.Id}}", name])?;
         if reference::is_valid(&id) { Ok(id) } else { Err(Error::new(format!("`{self}` reports no image id"))) }
+    }
+
+    /// Returns when a local image was created, in the format of RFC 3339.
+    pub fn created(&self, name: &str) -> Option<String> {
+        reference::check(name).ok()?;
+        serde_json::from_str(&self.query(&["image", "inspect", "--format", "{{json .Created}}", name]).ok()?).ok()
     }
 
     /// Runs a command with its output on stderr, because stdout has the results.

@@ -32,20 +32,8 @@ pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache, engines: &[E
         if is_path { by_path(&path, name, cache).at(shown(&path))? } else { by_name(images, image, cache)? };
     if found.is_empty() {
         let mut refusals = Vec::new();
-        if let Some(image) = engine::load(image, engines, cache, &mut refusals)? {
-            return Ok(image);
-        }
-        let mut help = format!(
-            "pull or build it with Docker or Podman; or, on a host that has it, run `{}`",
-            save_command(images, image)
-        );
-        if base.join(image).is_dir() {
-            help += &format!(", or write `./{image}` if that directory is a root file system");
-        }
-        help.extend(refusals.iter().map(|refusal| format!("; {refusal}")));
-        let others = names(sources(images).iter().flat_map(|path| candidates(path, cache)).flatten());
-        let others = if others.is_empty() { others } else { format!(", which has {others}") };
-        return Err(Error::new(format!("the image `{image}` is not in {}{others}", shown(images))).help(help));
+        let loaded = engine::load(image, engines, cache, &mut refusals)?;
+        return loaded.ok_or_else(|| missing(image, (base, images), cache, engines.iter().zip(refusals)));
     }
     select_platform(&mut found, image)?;
     let first = &found[0];
@@ -60,6 +48,38 @@ pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache, engines: &[E
             Err(Error::new(format!("{one} and {other} have different images named `{image}`"))
                 .help("write the path of one instead of the name"))
         }
+    }
+}
+
+/// Describes a missing image. An engine that does not respond may have it, so that error leads.
+fn missing<'a>(
+    image: &str,
+    (base, images): (&Path, &Path),
+    cache: &Cache,
+    refusals: impl Iterator<Item = (&'a Engine, Error)>,
+) -> Error {
+    let others = names(sources(images).iter().flat_map(|path| candidates(path, cache)).flatten());
+    let others = if others.is_empty() { others } else { format!(", which has {others}") };
+    let absence = format!("the image `{image}` is not in {}{others}", shown(images));
+    let mut help = format!(
+        "pull or build it with Docker or Podman; or, on a host that has it, run `{}`",
+        save_command(images, image)
+    );
+    if base.join(image).is_dir() {
+        help += &format!(", or write `./{image}` if that directory is a root file system");
+    }
+    let mut failure = None;
+    for (engine, refusal) in refusals {
+        match engine.check() {
+            Err(error) if failure.is_none() => failure = Some(error),
+            _ => help += &format!("; {refusal}"),
+        }
+    }
+    match failure {
+        Some(Error { message, help: remedy }) => {
+            Error::new(message).help(format!("{}; {absence}; {help}", remedy.unwrap_or_default()))
+        }
+        None => Error::new(absence).help(help),
     }
 }
 

@@ -37,6 +37,11 @@ pub(super) fn qualified(name: &str) -> String {
     }
 }
 
+/// Returns whether two names differ only in what Docker implies.
+pub fn is_same_image(one: &str, other: &str) -> bool {
+    Reference::parse(one) == Reference::parse(other)
+}
+
 /// Returns whether two names differ only in their separators.
 pub(super) fn is_alike(one: &str, other: &str) -> bool {
     const SEPARATORS: [char; 5] = ['/', ':', '@', '_', '-'];

@@ -1,20 +1,27 @@
 //! Tells whether an image is older than its sources.
 //!
 //! The times of files say nothing in a fresh clone. So each build leaves the hashes of its sources
-//! in the cache: its options, its Dockerfile, and the files that this copies from the context.
+//! in the cache: its options, its Dockerfile, its base images, and all that it copies.
 
-use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File, Metadata};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 
+use super::dockerfile::copied;
 use super::stream::{Hashed, hex, sha256};
-use super::{Build, Cache, Error};
+use super::{Build, Cache, Engine, Error, platform};
 
-/// The hash of each source, by its name.
-pub struct Sources(BTreeMap<String, String>);
+/// The state of the inputs of a build.
+#[derive(Default)]
+pub struct Sources {
+    /// The hash of each source, by its name.
+    hashes: BTreeMap<String, String>,
+    /// The names of those that exist, but do not count or are unknown.
+    omitted: BTreeSet<String>,
+}
 
 /// How an image compares with its sources.
 #[derive(PartialEq, Eq, Debug)]
@@ -60,75 +67,156 @@ fn reaches(pattern: &[&str], path: &[&str]) -> bool {
         || selects(pattern, path)
 }
 
-/// Returns the patterns of the files that a Dockerfile takes from its context.
-fn copied(dockerfile: &str) -> Vec<String> {
-    let lines = Vec::from_iter(dockerfile.lines().map(str::trim).filter(|line| !line.starts_with('#')));
-    let mut patterns = Vec::new();
-    for line in lines.join("\n").replace("\\\n", " ").lines() {
-        let mut words = line.split_whitespace();
-        let instruction = words.next().unwrap_or_default().to_ascii_uppercase();
-        let (options, operands): (Vec<&str>, Vec<&str>) = words.partition(|word| word.starts_with("--"));
-        if ["COPY", "ADD"].contains(&&*instruction) && !options.iter().any(|option| option.starts_with("--from=")) {
-            let plain = |_| operands.iter().map(|word| word.trim_matches('"').to_owned()).collect();
-            let mut paths: Vec<String> = serde_json::from_str(&operands.join(" ")).unwrap_or_else(plain);
-            paths.pop();
-            patterns.extend(paths);
-        }
-        for mount in options.iter().filter_map(|option| option.strip_prefix("--mount=")) {
-            let value = |key: &str| mount.split(',').find_map(|part| part.strip_prefix(key));
-            if value("type=").is_none_or(|kind| kind == "bind") && value("from=").is_none() {
-                patterns.push(value("source=").or(value("src=")).unwrap_or(".").to_owned());
-            }
-        }
-    }
-    // A variable or a class of characters may stand for any name.
-    let widen = |path: String| path.find(['$', '[']).map_or(path.clone(), |end| format!("{}*", &path[..end]));
-    patterns.into_iter().map(widen).collect()
-}
-
 fn hash_file(path: &Path) -> io::Result<String> {
     let mut hash = Sha256::new();
     io::copy(&mut Hashed(File::open(path)?, &mut hash), &mut io::sink())?;
     Ok(hex(hash))
 }
 
-impl Build {
-    /// Hashes its sources, except the `omitted` files. Returns `None` for a remote context.
-    pub fn sources(&self, omitted: &dyn Fn(&Path) -> bool) -> Option<Sources> {
-        let read = |name: &str| fs::read_to_string(Some(self.context.join(name)).filter(|file| file.is_file())?).ok();
-        let file = self.options.iter().find_map(|option| option.strip_prefix("--file=")).unwrap_or("Dockerfile");
-        let dockerfile = if file == "-" { self.input.clone() } else { read(file).or_else(|| read("Containerfile"))? };
-        let ignored = read(&format!("{file}.dockerignore")).or_else(|| read(".dockerignore")).unwrap_or_default();
-        let rules = ignored.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-        let rules = rules.map(|line| (line.starts_with('!'), components(line.trim_start_matches('!'))));
-        let rules = Vec::from_iter(rules.filter(|(_, pattern)| !pattern.is_empty()));
-        let copied = copied(&dockerfile);
+fn read(file: &Path) -> Option<String> {
+    fs::read_to_string(Some(file).filter(|file| file.is_file())?).ok()
+}
 
-        let options = self.options.join("\0").replace(self.context.to_str()?, "");
-        let recipe = [("the service's `build`", options), ("the Dockerfile", dockerfile)];
-        let mut hashes = BTreeMap::new();
-        hashes.extend(recipe.map(|(name, text)| (name.to_owned(), sha256(text.as_bytes()))));
-        let mut pending = vec![self.context.clone()];
+/// A local directory from which a build copies files.
+struct Context {
+    root: PathBuf,
+    /// The start of the names of its files. It is empty for the main context.
+    prefix: String,
+    /// The patterns of the copied files.
+    copied: Vec<String>,
+    /// The text of `.dockerignore`.
+    ignored: String,
+}
+
+impl Context {
+    fn new(root: &Path, prefix: String, mut copied: Vec<String>, ignored: Option<String>) -> Context {
+        // `COPY` follows the links in its own operands.
+        let target = |path: &String| {
+            let real = root.join(components(path).join("/")).canonicalize().ok()?;
+            Some(real.strip_prefix(root.canonicalize().ok()?).ok()?.to_str()?.to_owned()).filter(|real| real != path)
+        };
+        copied.extend(Vec::from_iter(copied.iter().filter_map(target)));
+        let ignored = ignored.or_else(|| read(&root.join(".dockerignore"))).unwrap_or_default();
+        Context { root: root.to_owned(), prefix, copied, ignored }
+    }
+
+    fn name(&self, path: &Path) -> String {
+        path.strip_prefix(&self.root).unwrap_or(path).to_string_lossy().into_owned()
+    }
+
+    /// Returns whether a path is copied. With [`reaches`], something below it may be instead.
+    fn includes(&self, path: &Path, test: fn(&[&str], &[&str]) -> bool) -> bool {
+        let name = self.name(path);
+        let parts = components(&name);
+        let rules = self.ignored.lines().map(str::trim).filter(|line| !line.starts_with('#'));
+        let rules = rules.map(|line| (line.starts_with('!'), components(line.trim_start_matches('!'))));
+        // The last rule that applies decides.
+        let rule = rules
+            .filter(|(_, rule)| !rule.is_empty())
+            .rfind(|(keeps, rule)| if *keeps { test(rule, &parts) } else { selects(rule, &parts) });
+        self.copied.iter().any(|pattern| test(&components(pattern), &parts)) && rule.is_none_or(|(keeps, _)| keeps)
+    }
+
+    /// Visits the entries that may be copied. `visit` returns whether to enter a directory.
+    fn walk(&self, visit: &mut dyn FnMut(&Path, &Metadata) -> bool) {
+        let mut pending = vec![self.root.clone()];
         while let Some(directory) = pending.pop() {
             for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-                let (path, kind) = (entry.path(), entry.file_type().ok()?);
-                let name = path.strip_prefix(&self.context).ok()?.to_string_lossy().into_owned();
-                let (parts, includes) = (components(&name), if kind.is_dir() { reaches } else { selects });
-                // The last rule that applies decides.
-                let rule = rules
-                    .iter()
-                    .rfind(|(keeps, rule)| if *keeps { includes(rule, &parts) } else { selects(rule, &parts) });
-                let is_copied = copied.iter().any(|pattern| includes(&components(pattern), &parts));
-                if !is_copied || rule.is_some_and(|(keeps, _)| !keeps) || omitted(&path) {
-                    continue;
-                } else if kind.is_dir() {
+                let (path, Ok(file)) = (entry.path(), entry.metadata()) else { continue };
+                let is_included = self.includes(&path, if file.is_file() { selects } else { reaches });
+                if is_included && visit(&path, &file) && file.is_dir() {
                     pending.push(path);
-                } else if kind.is_file() {
-                    hashes.insert(name, hash_file(&path).unwrap_or_default());
                 }
             }
         }
-        Some(Sources(hashes))
+    }
+
+    fn hash(&self, is_omitted: &dyn Fn(&Path) -> bool, sources: &mut Sources) {
+        self.walk(&mut |path, file| {
+            let name = format!("{}{}", self.prefix, self.name(path));
+            let (mode_name, mode) = (format!("the mode of {name}"), format!("{:o}", platform::mode(file)));
+            if is_omitted(path) {
+                sources.omitted.extend([name, mode_name]);
+                return false;
+            } else if let Ok(target) = fs::read_link(path) {
+                sources.hashes.insert(name, format!("link to {}", target.display()));
+            } else if file.is_file() {
+                sources.hashes.extend([(name, hash_file(path).unwrap_or_default()), (mode_name, mode)]);
+            } else if file.is_dir() && self.includes(path, selects) {
+                sources.hashes.insert(name, mode);
+            }
+            true
+        });
+    }
+}
+
+impl Build {
+    /// Returns the names and values of an option that takes `NAME=VALUE`.
+    pub(crate) fn assigned(&self, option: &str) -> BTreeMap<&str, &str> {
+        self.options.iter().filter_map(|text| text.strip_prefix(option)?.split_once('=')).collect()
+    }
+
+    fn file(&self) -> &str {
+        self.options.iter().find_map(|option| option.strip_prefix("--file=")).unwrap_or("Dockerfile")
+    }
+
+    /// Returns the text of its Dockerfile, unless that is remote.
+    pub(crate) fn dockerfile(&self) -> Option<String> {
+        match self.file() {
+            "-" => Some(self.input.clone()),
+            file => read(&self.context.join(file)).or_else(|| read(&self.context.join("Containerfile"))),
+        }
+    }
+
+    /// Returns the file that replaces `.dockerignore` if it exists.
+    fn own_ignore_file(&self) -> PathBuf {
+        self.context.join(format!("{}.dockerignore", self.file()))
+    }
+
+    /// Returns the file that excludes paths from its main context.
+    pub fn ignore_file(&self) -> PathBuf {
+        Some(self.own_ignore_file()).filter(|file| file.is_file()).unwrap_or(self.context.join(".dockerignore"))
+    }
+
+    fn main_context(&self, dockerfile: &str) -> Context {
+        Context::new(&self.context, String::new(), copied(dockerfile, None), read(&self.ignore_file()))
+    }
+
+    /// Returns whether it would copy a file of its main context.
+    pub fn copies(&self, file: &Path) -> bool {
+        let context = self.main_context(&self.dockerfile().unwrap_or_default());
+        file.starts_with(&self.context) && context.includes(file, selects)
+    }
+
+    /// Returns the regular files that it copies from its main context.
+    pub fn copied_files(&self) -> Vec<PathBuf> {
+        let mut files = Vec::new();
+        self.main_context(&self.dockerfile().unwrap_or_default()).walk(&mut |path, file| {
+            files.extend(file.is_file().then(|| path.to_owned()));
+            true
+        });
+        files
+    }
+
+    /// Hashes its sources, except the `omitted` files. Returns `None` for a remote context.
+    pub fn sources(&self, omitted: &dyn Fn(&Path) -> bool, engines: &[Engine]) -> Option<Sources> {
+        let (dockerfile, mut sources) = (self.dockerfile()?, Sources::default());
+        self.main_context(&dockerfile).hash(omitted, &mut sources);
+        for (name, root) in self.assigned("--build-context=") {
+            let patterns = copied(&dockerfile, Some(name));
+            Context::new(root.as_ref(), format!("{name}:"), patterns, None).hash(omitted, &mut sources);
+        }
+        for base in &self.bases {
+            let name = format!("the image `{base}`");
+            match engines.iter().find_map(|engine| engine.id(base).ok()) {
+                Some(id) => _ = sources.hashes.insert(name, id),
+                None => _ = sources.omitted.insert(name),
+            }
+        }
+        let options = self.options.join("\0").replace(self.context.to_str()?, "");
+        let recipe = [("the service's `build`", options), ("the Dockerfile", dockerfile)];
+        sources.hashes.extend(recipe.map(|(name, text)| (name.to_owned(), sha256(text.as_bytes()))));
+        Some(sources)
     }
 
     fn key(&self) -> PathBuf {
@@ -140,13 +228,16 @@ impl Build {
     /// # Errors
     /// If the cache is not writable.
     pub fn remember(&self, id: &str, sources: &Sources, cache: &Cache) -> Result<(), Error> {
-        cache.remember(&self.key(), id, &sources.0)
+        cache.remember(&self.key(), id, &sources.hashes)
     }
 
     /// Compares the image with this id with the present sources.
-    pub fn freshness(&self, id: &str, omitted: &dyn Fn(&Path) -> bool, cache: &Cache) -> Freshness {
-        let Some(then) = cache.recall::<BTreeMap<String, String>>(&self.key(), id) else { return Freshness::Unknown };
-        let Some(Sources(now)) = self.sources(omitted) else { return Freshness::Unknown };
+    pub fn freshness(&self, id: &str, omitted: &dyn Fn(&Path) -> bool, cache: &Cache, engines: &[Engine]) -> Freshness {
+        let Some(mut then) = cache.recall::<BTreeMap<String, String>>(&self.key(), id) else {
+            return Freshness::Unknown;
+        };
+        let Some(Sources { hashes: now, omitted }) = self.sources(omitted, engines) else { return Freshness::Unknown };
+        then.retain(|name, _| !omitted.contains(name));
         match then.iter().find(|(name, hash)| now.get(*name) != Some(hash)) {
             Some((name, _)) => Freshness::Stale(name.clone()),
             None if now.len() == then.len() => Freshness::Current,
@@ -158,13 +249,6 @@ impl Build {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_the_files_of_the_context_are_sources() {
-        let dockerfile = "FROM a\ncopy --chown=1 go.* \\\r\n# b\n  cmd /src/\nCOPY --from=a /x /y\nADD [\"a b\", \"/\"]\n\
-                          RUN --mount=type=cache,target=/c --mount=src=lock,target=/l make\nCOPY bin/$NAME/x /";
-        assert_eq!(copied(dockerfile), ["go.*", "cmd", "a b", "lock", "bin/*"]);
-    }
 
     #[test]
     fn a_pattern_selects_all_below_its_matches_and_reaches_all_above() {

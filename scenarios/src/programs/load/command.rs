@@ -6,9 +6,10 @@ use shaketable_guest::container::{Content, Source};
 use shaketable_guest::{DATA, SCENARIO};
 use shaketable_sim::param::Raw;
 
-use super::Reader;
 use super::container::Tables;
+use super::{Reader, text};
 use crate::programs::spec::container::DEFAULT_PATH;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::paths::is_executable;
 use crate::programs::spec::program::Software;
 use crate::programs::spec::template::CommandLine;
@@ -71,17 +72,20 @@ impl Reader {
     }
 
     /// Returns the entry point, followed by `command` or else by the image's `CMD`. As in Docker,
-    /// replacing the entry point discards the `CMD`.
+    /// an empty `command` is unset, and another entry point discards the `CMD` unless it is empty.
     fn main_command(&mut self, software: &Software, tables: Tables<'_>, command: Option<&Raw>) -> Option<CommandLine> {
         let (config, entrypoint) =
             (software.container.image.as_ref().map(|image| &image.config), tables.get("entrypoint"));
         let image = tables.get("image").unwrap_or(tables.common);
+        let is_measured = self.program.model.has(Feature::MeasuredContainers) && config.is_some();
+        let is_set = |raw: &&Raw| !is_measured || text(Some(raw)).is_none_or(|line| !line.trim().is_empty());
+        let command = command.filter(is_set);
         let mut part = |own: Option<&Raw>, default: Option<&Vec<String>>| match own {
             Some(own) => self.words(own),
             None => Some(CommandLine::literal(default.map_or(&[], Vec::as_slice))),
         };
         let first = part(entrypoint, config.map(|config| &config.entrypoint));
-        let rest = part(command, config.filter(|_| entrypoint.is_none()).map(|config| &config.cmd));
+        let rest = part(command, config.filter(|_| entrypoint.filter(is_set).is_none()).map(|config| &config.cmd));
         let (first, rest) = first.zip(rest).filter(|_| config.is_some() == software.container.reference.is_some())?;
         if !first.executable.is_empty() {
             let template = format!("{} {}", first.template, rest.template);

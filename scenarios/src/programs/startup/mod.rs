@@ -34,6 +34,7 @@ use super::spec::service::Service;
 use super::spec::template::CommandLine;
 use super::spec::test_commands::{self, Launch};
 use common::Probing;
+use readiness::creation_order;
 
 pub(super) use discovery::discover;
 
@@ -127,7 +128,8 @@ impl<'a> Startup<'a> {
 
     /// Adds machines until there are `count`.
     fn power_on(&mut self, count: usize) -> Result<(), Error> {
-        for node in NodeId::all(count).skip(self.members.len()) {
+        let mut members = BTreeMap::new();
+        for node in creation_order(self.config, NodeId::all(count).skip(self.members.len()).collect()) {
             let clock = self.shared_clock(node);
             let mut guest =
                 Guest::power_on(self.config, self.cluster, node, true, &mut io(clock + self.now, &mut self.rng))?;
@@ -135,7 +137,7 @@ impl<'a> Startup<'a> {
             if self.config.program.shares_discovery() {
                 guest.probes.postpone_requests();
             }
-            self.members.push(Member {
+            let member = Member {
                 guest,
                 clock,
                 wakeup: None,
@@ -143,8 +145,10 @@ impl<'a> Startup<'a> {
                 is_held: true,
                 last_arrival: self.now,
                 exits: Default::default(),
-            });
+            };
+            members.insert(node, member);
         }
+        self.members.extend(members.into_values());
         Ok(())
     }
 

@@ -1,10 +1,30 @@
 //! Decides which programs may start, and what the start-up still waits for.
 
 use shaketable_guest::Error;
+use shaketable_guest::container::{Source, Volume};
 use shaketable_sim::id::NodeId;
 
 use super::{INIT, Member, Startup, io};
+use crate::programs::machine::config::Config;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::Condition;
+
+/// Returns the order in which machines are created. The first whose image has files for a shared
+/// volume fills it, and Compose creates a container after those that it depends on.
+pub(super) fn creation_order(config: &Config, mut machines: Vec<NodeId>) -> Vec<NodeId> {
+    let mut mounts = machines.iter().flat_map(|machine| &config.software(*machine).container.mounts);
+    let shares_volume = mounts.any(|mount| matches!(mount.source, Source::Volume(Volume { is_shared: true, .. })));
+    if !shares_volume || !config.program.model.has(Feature::MeasuredContainers) {
+        return machines;
+    }
+    let mut depths = vec![0; config.nodes];
+    // Each round settles one more link of each chain.
+    for node in config.program.groups.iter().flat_map(|_| NodeId::all(config.nodes)) {
+        depths[node.index()] = config.dependencies(node).map(|(other, _)| depths[other.index()] + 1).max().unwrap_or(0);
+    }
+    machines.sort_by_key(|machine| depths.get(machine.index()).copied().unwrap_or(usize::MAX));
+    machines
+}
 
 impl Startup<'_> {
     fn satisfies(&self, (node, condition): (NodeId, Condition)) -> bool {

@@ -1,6 +1,5 @@
 //! Adds the keys that a scenario of programs implies, before it is read.
 
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
@@ -22,10 +21,10 @@ pub(super) struct Included {
     /// The files with their texts. Each begins one position after the end of the previous one.
     pub(super) files: Vec<(PathBuf, String)>,
     pub(super) errors: Vec<ParamError>,
-    /// Further help for any error at these positions.
-    pub(super) hints: Vec<(Range<usize>, String)>,
     #[cfg(feature = "programs")]
     pub(super) builds: Vec<shaketable_containers::image::Build>,
+    #[cfg(feature = "programs")]
+    pub(super) pulls: std::collections::BTreeMap<String, shaketable_containers::image::Pull>,
     /// Lines for stderr.
     pub(super) notes: String,
     pub(super) variables: Variables,

@@ -45,7 +45,7 @@ mod validate;
 mod variables;
 
 #[cfg(feature = "programs")]
-pub(crate) use compose::build::{build_images, check_images};
+pub(crate) use compose::{build::build_images, images::check_images, images::warn_of_old_images};
 pub(crate) use diagnostics::Diagnostics;
 pub(crate) use implied::{application_in, is_compose, is_saved_case, is_scenario, uses_compose};
 pub(crate) use observations::select_columns;
@@ -57,7 +57,7 @@ pub(crate) use seeds::parse_seeds;
 /// If the file is invalid: all mistakes, in the order of the file.
 pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario, Diagnostics> {
     let file = &Selection::of(path).file;
-    let (root, implied::Included { mut files, errors, hints, notes, variables, .. }) =
+    let (root, implied::Included { mut files, errors, notes, variables, .. }) =
         implied::read(path, text, tables).map_err(|error| Diagnostics::new(file, text, vec![error]))?;
     tell_once(notes);
     let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess };
@@ -73,10 +73,9 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
         scenario.source = Source::of(&scenario, text);
         return Ok(scenario);
     }
-    for error in &mut parser.errors {
-        if let Some((_, hint)) = hints.iter().find(|(at, _)| *at == error.at) {
-            error.help = Some(error.help.as_ref().map_or_else(|| hint.clone(), |help| format!("{hint}\n{help}")));
-        }
+    #[cfg(feature = "programs")]
+    if !files.is_empty() {
+        compose::images::explain_missing(&Selection::of(path), text, tables, &mut parser.errors);
     }
     overrides::locate(&Selection::of(path).options.overrides(), text, &mut files, &mut parser.errors);
     Err(Diagnostics::new(file, text, parser.errors).including(files))

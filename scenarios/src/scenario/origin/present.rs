@@ -104,6 +104,13 @@ pub(crate) fn load_case(path: &Path, text: &str, tables: &Tables, color: bool) -
     };
     let mut scenario = load(path, text, tables).map_err(|wrong| wrong.render(color))?;
     scenario.recorded.iter_mut().for_each(|recorded| recorded.standing.stored_copy = stored_copy);
+    #[cfg(feature = "programs")]
+    if scenario.protocol.hosted {
+        // A case that keeps its settings still uses the present images of its origin.
+        let origin = origin_of(path, text, &Tables { case_settings: CaseSettings::Present, ..*tables });
+        let (path, text) = origin.as_ref().map_or((path, text), |(path, text)| (path, text));
+        crate::scenario::load::warn_of_old_images(&Selection::of(path), text, tables);
+    }
     Ok(scenario)
 }
 
@@ -273,7 +280,7 @@ impl<'a> CaseFile<'a> {
         #[cfg(feature = "programs")]
         if origin.protocol.hosted {
             recorded.standing.stale_image =
-                crate::scenario::load::check_images(Selection::of(&source.0), &source.1, self.tables);
+                crate::scenario::load::check_images(&Selection::of(&source.0), &source.1, self.tables);
         }
         recorded.standing.changed = changed;
         recorded.standing.origin = Some(Arc::new(origin));

@@ -7,26 +7,34 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::poll::{Mask, read_mask};
+use crate::linux::kernel::init::FAILURES;
 use crate::linux::kernel::signals::info;
 use crate::linux::kernel::{INIT, Kernel};
 use crate::linux::state::call::{Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply, fail};
+use crate::linux::state::credentials::Credentials;
 use crate::linux::state::family::ChildAction;
 use crate::linux::tracing::memory::Data;
-use crate::linux::tracing::signals::{LAST_SIGNAL, pending};
+use crate::linux::tracing::signals::{LAST_SIGNAL, bit, pending};
 use crate::linux::tracing::status::Status;
 use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EAGAIN, EFAULT, EINVAL, EPERM, ESRCH, IN};
 use crate::model::file::{File, Kind};
 use crate::model::scheduler::{Tid, Until};
 
+/// The signals that Docker's init, tini, cannot catch or keeps for itself.
+const NOT_FORWARDED: u64 = FAILURES
+    | bit(libc::SIGKILL)
+    | bit(libc::SIGSTOP)
+    | bit(libc::SIGCHLD)
+    | bit(libc::SIGSYS)
+    | bit(libc::SIGTTIN)
+    | bit(libc::SIGTTOU);
+
 impl Kernel {
     /// Sends a signal to a process or to a process group.
     pub(super) fn kill(&mut self, call: &Call, target: Tid, signal: i32) -> Reply {
         let receivers = match target {
-            // The supervisor's `init` acts as one without handlers.
-            INIT if !self.has_guest_init() => {
-                return if (0..=LAST_SIGNAL).contains(&signal) { OK } else { fail(EINVAL) };
-            }
+            INIT if !self.has_guest_init() => return self.signal_init(call, signal),
             -1 => self.processes.keys().copied().filter(|&pid| pid != call.process && pid != INIT).collect(),
             ..=0 => self.process_group(call, target.wrapping_neg()),
             _ => self.threads.get(&target).map(|thread| thread.process).into_iter().collect(),
@@ -43,6 +51,22 @@ impl Kernel {
         } else {
             fail(EINVAL)
         }
+    }
+
+    /// Sends a signal to the supervisor's `init`. In a container, it acts as Docker's, which has the
+    /// program's initial user. Elsewhere it has no handlers.
+    fn signal_init(&mut self, call: &Call, signal: i32) -> Reply {
+        let container = &self.config.container;
+        if !(0..=LAST_SIGNAL).contains(&signal) {
+            return fail(EINVAL);
+        } else if !container.is_as_measured || !container.process.emulates_docker {
+            return OK;
+        } else if !self.credentials(call.tid).may_signal(&Credentials::of_program(&self.config)) {
+            return fail(EPERM);
+        } else if signal != 0 && NOT_FORWARDED & bit(signal) == 0 {
+            self.raise(self.main, None, signal)?;
+        }
+        if self.threads.contains_key(&call.tid) { OK } else { Ok(Outcome::Done) }
     }
 
     /// Sends a signal to a thread, which must belong to `pid` if that is given.

@@ -25,12 +25,9 @@ impl Kernel {
         }
     }
 
-    /// Reports that a process needs a feature of `io_uring` that the machine lacks.
-    pub(in crate::linux) fn report_unsupported(&mut self, process: &str, feature: &str) {
-        let remedy = "disable that in the program, or add `enosys = [\"io_uring_setup\"]` to [program] so that it \
-                      falls back";
-        let text = format!("`{process}` needs {feature} of io_uring, which the simulator lacks; {remedy}");
-        self.outputs.push(Output::Unsupported(text));
+    /// Reports that a process needs a feature that the machine lacks. `need` includes the remedy.
+    pub(in crate::linux) fn report_unsupported(&mut self, process: &str, need: &str) {
+        self.outputs.push(Output::Unsupported(format!("`{process}` needs {need}")));
     }
 
     /// Reports the exit of a thread, if it was the first of the program or of a job.

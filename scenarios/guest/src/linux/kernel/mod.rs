@@ -1,6 +1,6 @@
 //! The state of a machine.
 
-mod init;
+pub(in crate::linux) mod init;
 mod jobs;
 mod lifecycle;
 pub(super) mod procfs;

@@ -57,6 +57,7 @@ impl Config {
         });
         hardware.container.follows_progress =
             self.is_client(machine) && self.program.has_suite_with(Feature::ProgressMarks);
+        hardware.container.is_as_measured = self.program.model.has(Feature::MeasuredContainers);
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
         hardware.container.process.starts_fresh = self.program.model.has(Feature::FreshContainers)

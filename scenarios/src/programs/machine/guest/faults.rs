@@ -102,6 +102,7 @@ impl Guest {
     fn recreate(&mut self, io: &mut Io<'_>) -> Result<(), Error> {
         io.actions.push(Action::Log(format!("(the address changes to {})", self.probes.address)));
         self.cluster.peers.borrow_mut().disturb_clients(self.me);
+        self.starts.owes_hooks = true;
         // A reboot during the fault has started the program early.
         if self.is_set_up() && !self.is_stopped {
             self.kill()?;

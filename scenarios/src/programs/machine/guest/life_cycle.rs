@@ -14,6 +14,7 @@ use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
 use crate::programs::machine::overtime::Failure;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::{Restart, Service};
 
 pub(super) const POST_START: &str = "post-start";
@@ -40,6 +41,8 @@ pub(super) struct Starts {
     is_loading: bool,
     /// The index of the next `post-start` command, while the program runs.
     next_hook: Option<usize>,
+    /// Whether Compose itself starts the container, and has not yet run those commands.
+    pub(super) owes_hooks: bool,
     pub(super) restarts: u64,
     backoff: Span,
     pub(super) restart_at: Option<Instant>,
@@ -100,6 +103,7 @@ impl Guest {
     /// makes the next boot start afresh.
     pub(super) fn start(&mut self) -> Result<(), Error> {
         self.cluster.machines.borrow_mut().insert(self.me, Rc::downgrade(&self.host));
+        self.starts.owes_hooks |= !self.host.is_set_up.get() || (self.config.upgraded && !self.is_set_up());
         self.host.finish_setup()?;
         let config = self.config.clone();
         let software = config.software(self.me);
@@ -113,7 +117,8 @@ impl Guest {
         }
         self.attach_endpoint();
         let is_loading = software.service.needs_startup();
-        let (latest, next_hook) = (self.now, is_loading.then_some(0));
+        let first_hook = if self.runs_hooks() { 0 } else { software.service.post_start.len() };
+        let (latest, next_hook) = (self.now, is_loading.then_some(first_hook));
         self.starts = Starts { latest, is_loading, next_hook, restart_at: None, failure: None, ..self.starts };
         let check =
             software.service.health_check.as_ref().filter(|_| !config.program.discovery.unhealthy.contains(&self.me));
@@ -123,6 +128,13 @@ impl Guest {
         machine.spawn(&joined.unwrap_or_else(|| self.config.command(command, self.me)))?;
         machine.write_stdin(&input);
         Ok(())
+    }
+
+    /// Only Compose runs hooks. The engine, which applies a restart policy, does not know them.
+    fn runs_hooks(&self) -> bool {
+        self.starts.owes_hooks
+            || self.service().restart == Restart::No
+            || !self.config.program.model.has(Feature::MeasuredContainers)
     }
 
     /// Kills all processes, and forgets the state that their log has shown.
@@ -137,6 +149,10 @@ impl Guest {
         self.activity = Activity::Stopped;
         self.detach_endpoint(self.now);
         self.starts = Starts { next_hook: None, restart_at: None, failure: None, ..self.starts };
+        if self.is_stopped && self.config.program.model.has(Feature::MeasuredContainers) {
+            // `docker start` resets the restart policy.
+            (self.starts.restarts, self.starts.backoff) = (0, Span::ZERO);
+        }
         self.host.machine.borrow_mut().kill_all()
     }
 
@@ -151,6 +167,7 @@ impl Guest {
             if !self.starts.is_loading && self.jobs.iter().all(|(_, name, _)| *name != POST_START) {
                 let hook = self.service().post_start.get(index).cloned();
                 self.starts.next_hook = hook.is_some().then_some(index + 1);
+                self.starts.owes_hooks &= hook.is_some() || self.is_stopped;
                 hook.map_or(Ok(()), |command| self.start_job(POST_START, &command, io))?;
             }
         }

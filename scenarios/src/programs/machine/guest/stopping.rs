@@ -13,6 +13,7 @@ impl Guest {
         let software = self.config.software(self.me);
         let of_image = software.container.image.as_ref().and_then(|image| image.config.stop_signal());
         self.kill_at = self.kill_at.or(software.process.stop_grace_period.map(|period| self.now + period));
+        self.starts.owes_hooks = true;
         self.host.machine.borrow_mut().signal(software.process.stop_signal.or(of_image).unwrap_or(SIGTERM))
     }
 

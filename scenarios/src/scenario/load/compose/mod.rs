@@ -5,11 +5,11 @@
 pub(super) mod build;
 mod groups;
 mod host;
+pub(super) mod images;
 mod options;
 pub(super) mod secrets;
 mod test_service;
 
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::slice;
 
@@ -36,7 +36,7 @@ pub(super) fn scenario(Selection { file: path, options }: &Selection, content: &
     let mut root = table(&file, [("protocol", text(&file, PROGRAM)), ("seeds", text(&file, SEEDS))]);
     let mut included = Included::default();
     let files = [path].into_iter().chain(options.files.iter().skip(1)).map(|path| file.with(path.clone()));
-    let request = request(files.collect(), !options.files.is_empty(), options);
+    let request = request(files.collect(), !options.files.is_empty(), options, &table(&file, []));
     let host = Files { already_read: Some((path, content)), base: Some(parent(path)) };
     let project = compose::read(&request, content.len() + 1, &host);
     apply(&mut root, table(&file, []), project, (&request.files, Path::new("")), options, &mut included);
@@ -61,9 +61,21 @@ pub(super) fn application_in(directory: &Path, options: &ComposeOptions) -> Opti
     Some(Selection { file, options })
 }
 
-fn request(files: Vec<Spanned<PathBuf>>, is_exact: bool, options: &ComposeOptions) -> Request {
+fn request(files: Vec<Spanned<PathBuf>>, is_exact: bool, options: &ComposeOptions, program: &Raw) -> Request {
     let ComposeOptions { env_files, profiles, omitted, selected, .. } = options.clone();
-    Request { files, is_exact, env_files, profiles, omitted, selected, builds: options.build }
+    let test_service = program.get("test").and_then(|test| as_path(test.get("service")?)?.to_str());
+    Request {
+        files,
+        is_exact,
+        env_files,
+        profiles,
+        omitted,
+        selected,
+        named: test_service.map(str::to_owned),
+        builds: options.build,
+        images: images::names(program).into_iter().map(str::to_owned).collect(),
+        obeys_restart_times: !shares_clock(program),
+    }
 }
 
 /// Expands the Compose files that a scenario names. Their positions follow those of its text.
@@ -82,7 +94,7 @@ pub(super) fn expand(root: &mut Raw, Selection { file: path, options }: &Selecti
         project::join(parent(path).to_owned(), program.get("directory").and_then(as_path).unwrap_or(Path::new("")));
     let files: Vec<_> =
         items.iter().zip(&names).map(|(item, name)| Spanned { at: item.at.clone(), value: base.join(name) }).collect();
-    let request = request(files, matches!(value.kind, RawKind::List(_)), options);
+    let request = request(files, matches!(value.kind, RawKind::List(_)), options, &program);
     let project = compose::read(&request, content.len() + 1, &Files { already_read: None, base: Some(&base) });
     apply(root, program, project, (&request.files, parent(names[0])), options, &mut included);
     Some(included)
@@ -106,8 +118,8 @@ fn apply(
     options: &ComposeOptions,
     included: &mut Included,
 ) {
-    let Project { services, builds, sources, errors, warnings, notes, stored } = project;
-    included.builds = builds;
+    let Project { services, builds, pulls, sources, errors, warnings, notes, stored } = project;
+    (included.builds, included.pulls) = (builds, pulls);
     included.variables.stored = stored;
     included.files = sources.into_iter().map(|source| (source.path, source.text)).collect();
     included.notes.extend(notes.iter().map(|note| format!("note: {}\n", printable(note))));
@@ -118,7 +130,6 @@ fn apply(
         help,
     }));
     if included.errors.is_empty() {
-        included.hints = services.iter().filter_map(build_hint).collect();
         options::omit(&mut program, &options.omitted);
         groups::add(&mut program, &services, directory, &mut included.errors);
         included.notes.extend(test_service::replace(&mut program));
@@ -143,11 +154,4 @@ fn share_clock(root: &mut Raw, file: &Spanned<PathBuf>) {
     set_default(&mut clock, "offset", text(file, "0ms"));
     set_default(&mut clock, "drift", text(file, "0ppm"));
     set_default(root, "clock", clock);
-}
-
-/// Returns the help for a missing image.
-fn build_hint(service: &compose::Service) -> Option<(Range<usize>, String)> {
-    let image = service.image.as_ref().or(service.build.as_ref())?;
-    let action = if service.build.is_some() { "builds the image" } else { "pulls a missing image" };
-    Some((image.at.clone(), format!("`--build` {action}")))
 }

@@ -15,6 +15,7 @@ use crate::OUTPUT;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
 use crate::linux::state::files::key;
+use crate::linux::state::refusals::Attempt;
 use crate::model::abi::{EACCES, EPERM, Errno};
 use crate::model::metadata::{Owner, accessible_mode};
 
@@ -137,10 +138,15 @@ impl Kernel {
 
     /// Accepts only the current root: entry points drop privileges with `chroot --userspec=USER /`.
     pub(in crate::linux::calls) fn chroot(&mut self, call: &Call, target: Target) -> Reply {
-        let is_allowed = self.config.container.image.is_some()
-            && self.caller(call).user == 0
-            && self.find_target(call, target)?.guest_path().is_some_and(|path| path == Path::new("/"));
-        if is_allowed { OK } else { Err(EPERM.into()) }
+        if self.config.container.image.is_none() || self.caller(call).user != 0 {
+            return Err(EPERM.into());
+        } else if self.find_target(call, target)?.guest_path().is_some_and(|path| path == Path::new("/")) {
+            return OK;
+        } else if self.config.container.is_as_measured {
+            let need = "`chroot`, which Docker allows and the simulator lacks; disable it in the program's settings";
+            self.refusals.add(call.process, need, Attempt::Call, self.time.now);
+        }
+        Err(EPERM.into())
     }
 
     pub(in crate::linux::calls) fn access(

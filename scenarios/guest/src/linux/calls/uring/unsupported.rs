@@ -29,8 +29,12 @@ impl Kernel {
     /// Notes that a call is refused a feature.
     pub(super) fn refuse_feature(&mut self, call: &Call, feature: &str, attempt: Attempt) {
         let process = Status::of(self.processes[&call.process].host).unwrap_or_default().field("Name").to_owned();
-        if self.refusals.add(call.process, feature, attempt, self.time.now) {
-            self.report_unsupported(&process, feature);
+        let need = format!(
+            "{feature} of io_uring, which the simulator lacks; disable that in the program, or add \
+             `enosys = [\"io_uring_setup\"]` to [program] so that it falls back"
+        );
+        if self.refusals.add(call.process, &need, attempt, self.time.now) {
+            self.report_unsupported(&process, &need);
         }
         if self.config.observe.failures {
             let subject = format!("io_uring: {feature}");

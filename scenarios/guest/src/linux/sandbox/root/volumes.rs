@@ -61,7 +61,8 @@ impl Store {
             && to.is_dir()
             && fs::read_dir(&to)?.next().is_none()
         {
-            self.copy(format!("/proc/self/fd/{}/.", directory.as_raw_fd()).into(), to, Some(image), &|_| false)?;
+            let from = format!("/proc/self/fd/{}/.", directory.as_raw_fd()).into();
+            self.copy((from, to), Some(image), container.is_as_measured, &|_| false)?;
         }
         Ok(entry)
     }
@@ -108,7 +109,7 @@ impl Store {
                 entry.push(target.file_name().unwrap_or_default());
                 shown.pop();
             }
-            self.copy(source, self.root.path().join(&entry), None, hidden)?;
+            self.copy((source, self.root.path().join(&entry)), None, false, hidden)?;
         }
         if let Content::File(bytes, attributes) = &volume.content {
             entry.push(target.file_name().unwrap_or_default());
@@ -123,20 +124,23 @@ impl Store {
     /// Copies the directories, regular files and symbolic links of a tree.
     fn copy(
         &mut self,
-        from: PathBuf,
-        to: PathBuf,
+        (from, to): (PathBuf, PathBuf),
         image: Option<&Image>,
+        keeps_hard_links: bool,
         hidden: &dyn Fn(&Path) -> bool,
     ) -> io::Result<()> {
-        let mut pending = vec![(from, to)];
+        let (mut pending, mut copies) = (vec![(from, to)], BTreeMap::new());
         while let Some((from, to)) = pending.pop() {
             let file = fs::symlink_metadata(&from)?;
             if file.is_dir() {
                 fs::create_dir_all(&to)?;
                 let pair = |entry: &PathBuf| (entry.clone(), to.join(entry.file_name().unwrap_or_default()));
                 pending.extend(sorted_entries(&from)?.iter().filter(|entry| !hidden(entry)).map(pair));
+            } else if let Some(copy) = copies.get(&file.ino()) {
+                fs::hard_link(copy, &to)?;
             } else if file.is_file() {
                 io::copy(&mut File::open(&from)?, &mut File::create_new(&to)?)?;
+                copies.extend((keeps_hard_links && file.nlink() > 1).then(|| (file.ino(), to.clone())));
             } else if file.is_symlink() {
                 symlink(fs::read_link(&from)?, &to)?;
             } else {

@@ -46,9 +46,13 @@ fn verbatim(value: &Spanned) -> Raw {
     text(value, &value.value)
 }
 
+fn number(value: &Spanned<u64>) -> Raw {
+    Raw { at: value.at.clone(), kind: RawKind::Int(value.value.into()) }
+}
+
 /// Returns a number, unless it is 0.
 fn count(value: &Spanned<u64>) -> Option<Raw> {
-    (value.value > 0).then(|| Raw { at: value.at.clone(), kind: RawKind::Int(value.value.into()) })
+    (value.value > 0).then(|| number(value))
 }
 
 /// Returns a duration, unless it is 0.
@@ -148,7 +152,7 @@ fn group(service: &Service, directory: &Path) -> Raw {
     let (restart, max_restarts) = policy.map(restart_policy).or(service.restart.as_ref().map(restart)).unzip();
     let keys = [
         ("role", Some(text(name, "service"))),
-        ("nodes", service.replicas.as_ref().and_then(count)),
+        ("nodes", service.replicas.as_ref().map(number)),
         ("image", service.image.as_ref().or(service.build.as_ref()).map(verbatim)),
         ("entrypoint", service.entrypoint.as_ref().map(command)),
         ("command", service.command.as_ref().map(command)),
