@@ -42,6 +42,9 @@ impl Embedded {
     }
 }
 
+/// The key of `[program]` whose default is [`Tables::execution_model`].
+pub(super) const EXECUTION_MODEL: &str = "execution-model";
+
 /// Everything that a scenario can name.
 #[derive(Clone, Copy)]
 pub(crate) struct Tables {
@@ -62,6 +65,8 @@ pub(crate) struct Tables {
     #[cfg_attr(not(feature = "programs"), allow(dead_code))]
     pub(crate) needs_discovery: bool,
     pub(crate) case_settings: CaseSettings,
+    /// The version of the execution model for a scenario that states none, if not the latest.
+    pub(crate) execution_model: Option<u64>,
 }
 
 impl Tables {
@@ -83,6 +88,7 @@ impl Tables {
             needs_client: true,
             needs_discovery: true,
             case_settings: CaseSettings::ByKind,
+            execution_model: None,
         }
     }
 

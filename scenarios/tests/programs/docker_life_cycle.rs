@@ -89,6 +89,23 @@ fn delay_and_window_of_a_restart_policy_are_ignored() {
 }
 
 #[test]
+fn an_older_case_keeps_the_meaning_of_its_compose_file() {
+    let services = Services::new("older-case");
+    let policy = "deploy: {restart_policy: {condition: on-failure, delay: 3s, max_attempts: 1}}";
+    services.write(&[("worker", "sleep 12 exit 1", policy)], &format!("{MODEL_6}heal = false"));
+    services.expect("regress add s.toml --seed=0 --runs=0 --name=old --set=duration=40s", 0);
+    // The origin of a released case has stated no version, so its fingerprint lacks that hash.
+    let case = fs::read_to_string(services.0.join("scenarios/regressions/old.toml")).expect("a case");
+    let hash = "2766ff619c2adb54";
+    assert_has(&case, &[hash, "restart-delay"]);
+    let case = case.replacen(MODEL_6, "", 1).replace(&format!("{hash} "), "").replace(&format!(" {hash}"), "");
+    file(&services.0, "scenarios/regressions/old.toml", &case);
+    services.write(&[("worker", "sleep 12 exit 1", policy)], "heal = false");
+    let report = services.expect("regress run", 0);
+    assert!(report.contains("exactly") && !report.contains("changed"), "{report}");
+}
+
+#[test]
 fn a_stop_resets_the_count_of_restarts() {
     let app = App::new("restart-count");
     let script = "echo up; test -e /failed && rm /failed && exec sleep 99; echo >/failed; exit 1";

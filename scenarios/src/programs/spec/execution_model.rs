@@ -175,13 +175,18 @@ pub(crate) fn shares_clock(program: &Raw) -> bool {
 /// Writes the version of an older saved case into `[program]`. It then survives shrinking and
 /// refreshing, which replace `[recorded]`.
 pub(in crate::programs) fn pin(program: &mut Args, root: &Raw) {
+    if let Some(version) = older_version(root).filter(|_| program.get(KEY).is_none()) {
+        program.set(KEY, Value::Count(version));
+    }
+}
+
+/// Returns the version that a saved case runs under, unless that is the latest.
+pub(crate) fn older_version(root: &Raw) -> Option<u64> {
     // A new case is reloaded before it has a provenance, and so before it has a version.
-    let Some(recorded) = root.get("recorded").filter(|recorded| recorded.get("cpu").is_some()) else { return };
+    let recorded = root.get("recorded").filter(|recorded| recorded.get("cpu").is_some())?;
     let version = match recorded.get(KEY) {
         Some(&Raw { kind: RawKind::Int(version), .. }) => u64::try_from(version).unwrap_or(OLDEST),
         _ => OLDEST,
     };
-    if version < EXECUTION_MODEL && program.get(KEY).is_none() {
-        program.set(KEY, Value::Count(version.max(OLDEST)));
-    }
+    (version < EXECUTION_MODEL).then_some(version.max(OLDEST))
 }

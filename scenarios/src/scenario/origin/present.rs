@@ -214,20 +214,35 @@ impl<'a> CaseFile<'a> {
         Ok((origin.name(), text.ok_or(StoredCopy::OriginGone)?))
     }
 
+    /// Returns the tables for its origin. The settings that a Compose file implies, and those that
+    /// a discovery finds, depend on the execution model, so the origin gets that of the case.
+    fn origin_tables(&self) -> Tables {
+        #[cfg(feature = "programs")]
+        return Tables { execution_model: crate::programs::older_version(&self.root), ..*self.tables };
+        #[cfg(not(feature = "programs"))]
+        *self.tables
+    }
+
+    fn settings_of(&self, origin: &Scenario) -> Option<Settings> {
+        let base = self.fingerprint().unwrap_or_default();
+        Some(origin.settings()?.without_model(self.origin_tables().execution_model, &base))
+    }
+
     /// Loads the origin, and returns whether its settings or its images have changed. Only then is
     /// its discovery repeated, which runs its programs.
     fn load_origin(&self, stored: &Settings, (path, text): &Origin, color: bool) -> Result<(Scenario, bool), String> {
         let is_unchanged = |origin: &Scenario| {
-            let Some((base, present)) = self.fingerprint().zip(origin.settings()) else { return false };
+            let Some((base, present)) = self.fingerprint().zip(self.settings_of(origin)) else { return false };
             let merged = stored.merge(&base, &present.with_discovery_of(stored));
             let files = self.recorded_lines("files");
             merged.changed_in_both.is_empty()
                 && merged.settings.differences(&Settings::of(&self.root)).is_empty()
                 && origin.runtime.images().iter().all(|image| files.contains(&&*image.to_string()))
         };
-        match load(path, text, &Tables { needs_discovery: false, ..*self.tables }) {
+        let tables = self.origin_tables();
+        match load(path, text, &Tables { needs_discovery: false, ..tables }) {
             Ok(origin) if is_unchanged(&origin) => Ok((origin, false)),
-            _ => load(path, text, self.tables).map(|origin| (origin, true)).map_err(|wrong| wrong.render(color)),
+            _ => load(path, text, &tables).map(|origin| (origin, true)).map_err(|wrong| wrong.render(color)),
         }
     }
 
@@ -249,7 +264,7 @@ impl<'a> CaseFile<'a> {
             return Err(with_help(format!("error: the case needs a test suite, and {origin_name} has none\n")));
         }
         let protocol = self.root.get("protocol").and_then(as_text).and_then(|name| name.split('/').next());
-        let present = origin.settings().filter(|_| !has_changed || protocol == Some(origin.protocol.name));
+        let present = self.settings_of(&origin).filter(|_| !has_changed || protocol == Some(origin.protocol.name));
         let present = present
             .ok_or_else(|| with_help(format!("error: {origin_name} is no scenario of the case's protocol\n")))?;
         for bound in stored.missing_bounds(&present) {
@@ -340,7 +355,8 @@ impl Scenario {
             self.recorded.as_ref().filter(|record| record.standing.stored_copy == Some(StoredCopy::Wanted))?;
             let case = CaseFile::parse(&self.path, &self.text, tables)?;
             let ((path, text), stored) = (case.origin().ok()?, Settings::of(&case.root));
-            let present = load(&path, &text, tables).ok()?.settings()?.with_discovery_of(&stored);
+            let origin = load(&path, &text, &case.origin_tables()).ok()?;
+            let present = case.settings_of(&origin)?.with_discovery_of(&stored);
             Some(stored.merge(&case.fingerprint()?, &present).settings.differences(&stored))
         };
         if changes().is_some_and(|keys| !keys.is_empty()) {

@@ -11,6 +11,7 @@ use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::PROGRAM;
 use crate::scenario::case_record::read_digest;
+use crate::scenario::tables::EXECUTION_MODEL;
 
 /// The keys that state the faults, their timeline and the failure. They stay in the case, apart
 /// from its [bounds](Settings::is_bound).
@@ -171,6 +172,17 @@ impl Settings {
     pub(super) fn with_discovery_of(mut self, case: &Settings) -> Settings {
         let missing = case.0.iter().filter(|setting| setting.is_discovered() && self.get(&setting.key).is_none());
         self.0.extend(Vec::from_iter(missing.cloned()));
+        self
+    }
+
+    /// Removes the version of the execution model that an origin has only taken from its case.
+    pub(super) fn without_model(mut self, version: Option<u64>, base: &Fingerprint) -> Settings {
+        let is_assumed = |setting: &Setting| {
+            setting.is_below(&[PROGRAM, EXECUTION_MODEL])
+                && version.is_some_and(|version| setting.value.kind == RawKind::Int(version.into()))
+                && !base.0.contains(&setting.hash)
+        };
+        self.0.retain(|setting| !is_assumed(setting));
         self
     }
 

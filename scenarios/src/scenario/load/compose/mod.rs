@@ -16,11 +16,12 @@ use std::slice;
 use shaketable_containers::compose::{self, Project, Request, Spanned};
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
-use super::implied::{Included, set_default};
+use super::implied::{Included, assume_model, set_default};
 use crate::input::project;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
 use crate::programs::{printable, shares_clock};
+use crate::scenario::tables::Tables;
 use groups::{table, take, text};
 use host::Files;
 
@@ -31,15 +32,21 @@ const DURATION: &str = "30s";
 const SEEDS: &str = "0..10";
 
 /// Returns the scenario that a Compose file implies.
-pub(super) fn scenario(Selection { file: path, options }: &Selection, content: &str) -> (Raw, Included) {
+pub(super) fn scenario(
+    Selection { file: path, options }: &Selection,
+    content: &str,
+    tables: &Tables,
+) -> (Raw, Included) {
     let file = Spanned { at: 0..0, value: path.to_owned() };
     let mut root = table(&file, [("protocol", text(&file, PROGRAM)), ("seeds", text(&file, SEEDS))]);
     let mut included = Included::default();
     let files = [path].into_iter().chain(options.files.iter().skip(1)).map(|path| file.with(path.clone()));
-    let request = request(files.collect(), !options.files.is_empty(), options, &table(&file, []));
+    let mut program = table(&file, []);
+    assume_model(&mut program, tables);
+    let request = request(files.collect(), !options.files.is_empty(), options, &program);
     let host = Files { already_read: Some((path, content)), base: Some(parent(path)) };
     let project = compose::read(&request, content.len() + 1, &host);
-    apply(&mut root, table(&file, []), project, (&request.files, Path::new("")), options, &mut included);
+    apply(&mut root, program, project, (&request.files, Path::new("")), options, &mut included);
     (root, included)
 }
 
