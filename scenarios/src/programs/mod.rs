@@ -38,7 +38,7 @@ pub(crate) use {
     machine::{branch, observer, payloads, snapshots::Snapshots},
     prepare::{Needs, Prepared, prepare},
     runtime::Supervised,
-    spec::execution_model::{older_version, shares_clock},
+    spec::execution_model::{has_measured_containers, older_version},
     spec::program::MAX_CLIENTS,
     spec::start_date::StartDate,
     spec::template::{escape, is_name, unescape},

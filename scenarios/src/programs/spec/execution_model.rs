@@ -163,8 +163,9 @@ impl ExecutionModel {
     }
 }
 
-/// Returns whether the containers of a Compose file share one clock, given its unparsed `[program]`.
-pub(crate) fn shares_clock(program: &Raw) -> bool {
+/// Returns whether an unparsed `[program]` has the feature `MeasuredContainers`, on which the settings
+/// that a Compose file implies depend.
+pub(crate) fn has_measured_containers(program: &Raw) -> bool {
     let version = match program.get(KEY) {
         Some(&Raw { kind: RawKind::Int(version), .. }) => u64::try_from(version).unwrap_or(OLDEST),
         _ => EXECUTION_MODEL,

@@ -20,7 +20,7 @@ use super::implied::{Included, assume_model, set_default};
 use crate::input::project;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
-use crate::programs::{printable, shares_clock};
+use crate::programs::{has_measured_containers, printable};
 use crate::scenario::tables::Tables;
 use groups::{table, take, text};
 use host::Files;
@@ -81,7 +81,7 @@ fn request(files: Vec<Spanned<PathBuf>>, is_exact: bool, options: &ComposeOption
         named: test_service.map(str::to_owned),
         builds: options.build,
         images: images::names(program).into_iter().map(str::to_owned).collect(),
-        obeys_restart_times: !shares_clock(program),
+        obeys_restart_times: !has_measured_containers(program),
     }
 }
 
@@ -146,7 +146,7 @@ fn apply(
         if root.get("duration").is_none() {
             set_default(&mut program, WAIT_FOR_WORKLOAD, Raw { at: files[0].at.clone(), kind: RawKind::Flag(true) });
         }
-        if shares_clock(&program) {
+        if has_measured_containers(&program) {
             share_clock(root, &files[0]);
         }
         take(root, PROGRAM);
