@@ -17,6 +17,8 @@ pub struct Addressing {
     pub dns_error: Option<DnsError>,
     /// The stopped containers. Until the next reboot, they have no names and are unreachable.
     pub stopped: Vec<Ipv4Addr>,
+    /// The stopped containers that keep their names, and only lose the proxies of their ports.
+    pub unpublished: Vec<Ipv4Addr>,
 }
 
 /// The network settings of a machine. The default is version 2 of the execution model.
@@ -44,6 +46,75 @@ pub struct NetworkOptions {
     pub static_ipv6: Vec<(Ipv4Addr, Ipv6Addr)>,
     /// The TCP ports of `localhost` that lead to other machines.
     pub published: Vec<PublishedPort>,
+    /// The network of a container.
+    pub bridge: Option<Bridge>,
+}
+
+/// How a container is attached to its networks.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Bridge {
+    /// The subnet of `eth0`.
+    pub subnet: Subnet,
+    /// The target of the default route.
+    pub gateway: Ipv4Addr,
+    /// Whether `eth0` has an IPv6 address.
+    pub has_ipv6: bool,
+    /// The subnets of the machines that it reaches. An unused address in them is an absent host.
+    pub links: Vec<Subnet>,
+    /// The machines of other networks. Packets to them are dropped.
+    pub separated: Vec<Ipv4Addr>,
+}
+
+/// The IPv4 addresses with a common prefix.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Subnet {
+    first: Ipv4Addr,
+    prefix: u8,
+}
+
+impl Subnet {
+    /// The host's address in the default subnet.
+    pub const HOST: Ipv4Addr = Ipv4Addr::new(10, 0, 255, 254);
+
+    /// Returns the subnet of an address for which none is declared.
+    pub fn around(address: Ipv4Addr) -> Subnet {
+        Subnet::new(address, 16)
+    }
+
+    fn new(address: Ipv4Addr, prefix: u8) -> Subnet {
+        Subnet { first: address & Ipv4Addr::from_bits(u32::MAX << (32 - prefix)), prefix }
+    }
+
+    /// Parses `ADDRESS/PREFIX`.
+    pub fn parse(text: &str) -> Option<Subnet> {
+        let (address, prefix) = text.split_once('/')?;
+        Some(Subnet::new(address.parse().ok()?, prefix.parse().ok().filter(|prefix| (1..=32).contains(prefix))?))
+    }
+
+    /// Returns the length of the prefix, in bits.
+    pub fn prefix(self) -> u8 {
+        self.prefix
+    }
+
+    /// Returns the address of the network.
+    pub fn first(self) -> Ipv4Addr {
+        self.first
+    }
+
+    /// Returns the broadcast address.
+    pub fn last(self) -> Ipv4Addr {
+        self.first | !Ipv4Addr::from_bits(u32::MAX << (32 - self.prefix))
+    }
+
+    /// Returns whether an address has the prefix.
+    pub fn contains(self, address: Ipv4Addr) -> bool {
+        Subnet::new(address, self.prefix) == self
+    }
+
+    /// Returns all addresses in ascending order.
+    pub fn addresses(self) -> impl DoubleEndedIterator<Item = Ipv4Addr> {
+        self.first..=self.last()
+    }
 }
 
 /// Consecutive ports that a service publishes on the machine of the tests.
@@ -57,6 +128,8 @@ pub struct PublishedPort {
     pub host: String,
     /// The first port on that machine.
     pub target: u16,
+    /// Whether a proxy accepts connections while that machine's program runs.
+    pub has_proxy: bool,
 }
 
 impl NetworkOptions {

@@ -79,7 +79,8 @@ fn a_stopped_container_is_unreachable() {
     let services = Services::new("unreachable");
     let both = [("web", SERVER, ""), ("app", "redial web", AFTER_WEB)];
     let stop = fault("kill", "web", "5s");
-    assert_eq!(services.write(&both, &stop).log("app"), "connected|EHOSTUNREACH after 3s|connected");
+    let without_neighbors = services.write(&both, &format!("execution-model = 6\n{stop}")).log("app");
+    assert_eq!(without_neighbors, "connected|EHOSTUNREACH after 3s|connected");
     let old = services.write(&both, &format!("{MODEL_3}{stop}")).log("app");
     assert_eq!(old, "connected|ECONNREFUSED after 0s|connected");
 }

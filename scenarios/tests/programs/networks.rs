@@ -18,7 +18,7 @@ fn project(name: &str, services: &str) -> Project {
 }
 
 fn set_services(project: &Project, services: &str) {
-    let top = "name: shop\nvolumes: {run: }\nnetworks: {front: , back: {name: inner.net}}\nservices:";
+    let top = "name: shop\nvolumes: {run: }\nnetworks: {front: , back: {name: inner.net}, six: {enable_ipv6: true}}\nservices:";
     file(&project.0, "compose.yaml", &format!("{top}{services}"));
     file(&project.0, "s.toml", LOCAL);
 }
@@ -88,8 +88,10 @@ fn networks_isolate_services_but_not_the_test_machine() {
     let script = "ask db public private api.inner.net sql alone legacy; ./sockets try 10.0.0.1:1";
     let log = boot(&project, services, "networks: [back]", script);
     assert_has(&log, &["db is 10", "public is unknown", "private is 10", "net is 10", "sql is unknown", ":1 ok"]);
-    let log = boot(&project, services, "networks: [front]", script);
-    assert_has(&log, &["db is unknown", "public is 10", "private is unknown", "net is unknown", ":1 ENETUNREACH"]);
+    // A connection to another network gets no response.
+    let script = script.replace("./sockets try 10.0.0.1:1", "timeout 20 ./sockets try 10.0.0.1:1; echo status $?");
+    let log = boot(&project, services, "networks: [front]", &script);
+    assert_has(&log, &["db is unknown", "public is 10", "private is unknown", "net is unknown", "status 124"]);
     assert_has(&log, &["alone is unknown", "legacy is unknown"]);
     let test = "test = { service = 'api', after = \"sh -c './sockets try sql:1 legacy:1; false'\" }";
     assert_has(&project.run(&format!("{LOCAL}{test}"), 1), &["sql:1 ok", "legacy:1 ECONNREFUSED"]);
@@ -203,7 +205,7 @@ fn ping_is_subject_to_faults() {
 #[test]
 fn icmp_sockets_behave_as_on_linux() {
     let project = project("icmp", "");
-    let log = boot(&project, "\n", "", "./sockets icmp");
+    let log = boot(&project, "\n", "networks: [six]", "./sockets icmp");
     assert_has(&log, &["echo: 9/0;", "short: EINVAL;", "other type: EINVAL;", "echo6: 9/129;", "raw: EPERM;"]);
     let log = project.expect(&["inspect", "--boot", &file(&project.0, "s.toml", &format!("{LOCAL}user = 0"))], 0);
     assert_has(&log, &["raw: 29/8/f6ff 29/0/feff;", "bad checksum: 29/8/0000;", "filtered: 29/0/feff;"]);

@@ -32,7 +32,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-pub use network::Networking;
+pub use network::{Ipam, Networking};
 pub use ports::PortMapping;
 pub use process::{Process, RestartPolicy};
 pub use project::read;

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::layers::{Definition, Layer};
-use super::reader::{Keys, Reader, get, suggest};
+use super::reader::{Keys, Reader, entries, get, items, suggest};
 use super::resources::Naming;
 use super::yaml::{Node, Value};
 use super::{Condition, Error, Service, Spanned};
 
 const DEFINITION: Keys = Keys {
-    read: "name external enable_ipv6",
-    ignored: "attachable internal ipam labels",
+    read: "name external enable_ipv6 ipam",
+    ignored: "attachable internal labels",
     warned: "driver=bridge driver_opts enable_ipv4=true",
 };
 const ATTACHMENT: Keys = Keys {
@@ -43,11 +43,28 @@ pub struct Networking {
     pub domain: Option<Spanned>,
     /// The fixed IPv6 address.
     pub ipv6_address: Option<Spanned>,
+    /// The declared subnet that its address comes from.
+    pub subnet: Option<Ipam>,
+    /// Whether one of its networks has `enable_ipv6`.
+    pub has_ipv6: bool,
     /// The keys of its networks, each with the aliases from one file.
     attachments: Vec<(Spanned, Vec<Spanned>)>,
     /// The fixed addresses, by the key of the network.
     addresses: BTreeMap<String, Spanned>,
     ipv6_addresses: BTreeMap<String, Spanned>,
+}
+
+/// An IPv4 subnet in the `ipam` of a network.
+#[derive(Clone, Debug)]
+pub struct Ipam {
+    /// The subnet, as `ADDRESS/PREFIX`.
+    pub subnet: Spanned,
+    /// The part of it that is assigned automatically.
+    pub range: Option<Spanned>,
+    /// The address of the gateway.
+    pub gateway: Option<Spanned>,
+    /// The addresses that are never assigned.
+    pub reserved: Vec<Spanned>,
 }
 
 /// Appends the values that are neither empty nor present.
@@ -171,7 +188,10 @@ impl Reader<'_> {
             let result = self.attach(service, &names);
             self.report(result);
         }
-        definitions.iter().try_for_each(|network| self.check_ipv6(network, &names[&network.name.value], &services))
+        for definition in definitions {
+            self.enable_ipv6(definition, &names[&definition.name.value], &mut services)?;
+        }
+        self.choose_subnets(definitions, &names, &mut services)
     }
 
     /// Replaces the name of a container by its service, and any other name by that network.
@@ -228,14 +248,65 @@ impl Reader<'_> {
         addresses.values().next().cloned()
     }
 
-    /// Warns if Docker would give the members of a network IPv6 addresses that names lack here.
-    fn check_ipv6(&mut self, definition: &Definition, name: &str, services: &[&mut Service]) -> Result<(), Error> {
+    /// Returns the first IPv4 subnet of the last file that declares one for a network.
+    fn ipam(&mut self, definition: &Definition) -> Result<Option<Ipam>, Error> {
+        for Layer { node, scope } in definition.layers.iter().rev() {
+            for config in get(node, "ipam").and_then(|ipam| get(ipam, "config")).map_or(Ok(&[][..]), items)? {
+                if let Some(ipam) = self.within(scope, |reader| reader.ipv4_config(config))? {
+                    return Ok(Some(ipam));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn ipv4_config(&mut self, config: &Node) -> Result<Option<Ipam>, Error> {
+        let mut value = |key| get(config, key).map_or(Ok(None), |node| self.optional_text(node));
+        let (subnet, range, gateway) = (value("subnet")?, value("ip_range")?, value("gateway")?);
+        let mut reserved = Vec::new();
+        for (_, address) in get(config, "aux_addresses").map_or(Ok(&[][..]), entries)? {
+            reserved.extend(self.optional_text(address)?);
+        }
+        Ok(subnet.filter(|subnet| !subnet.value.contains(':')).map(|subnet| Ipam { subnet, range, gateway, reserved }))
+    }
+
+    /// Gives each service the subnet of its fixed address, or else the first that its networks have.
+    fn choose_subnets(
+        &mut self,
+        definitions: &[Definition],
+        names: &BTreeMap<String, String>,
+        services: &mut [&mut Service],
+    ) -> Result<(), Error> {
+        let mut declared = Vec::new();
+        for definition in definitions {
+            declared.extend(self.ipam(definition)?.map(|ipam| (&definition.name.value, ipam)));
+        }
+        for Service { name, network, .. } in services.iter_mut().map(|service| &mut **service) {
+            let fixed = network.addresses.keys().next();
+            for (key, ipam) in declared.iter().filter(|(key, _)| network.networks.contains_key(&names[*key])) {
+                if network.subnet.is_none() && fixed.is_none_or(|fixed| fixed == *key) {
+                    network.subnet = Some(ipam.clone());
+                } else if !network.addresses.contains_key(*key) {
+                    let message =
+                        format!("`{}` has one address for all its networks, and none in this subnet", name.value);
+                    self.warn(&ipam.subnet.at, &message);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the members of a network with `enable_ipv6` an address, and warns that names lack it.
+    fn enable_ipv6(&mut self, definition: &Definition, name: &str, services: &mut [&mut Service]) -> Result<(), Error> {
         let last = definition.layers.iter().rfind(|layer| get(&layer.node, "enable_ipv6").is_some());
         let Some(Layer { node, scope }) = last else { return Ok(()) };
-        let is_dynamic = |service: &&mut Service| {
-            service.network.networks.contains_key(name) && service.network.ipv6_address.is_none()
-        };
-        if self.within(scope, |reader| reader.flag(node, "enable_ipv6", false))? && services.iter().any(is_dynamic) {
+        let is_enabled = self.within(scope, |reader| reader.flag(node, "enable_ipv6", false))?;
+        let mut has_dynamic_address = false;
+        for service in services.iter_mut().filter(|service| is_enabled && service.network.networks.contains_key(name)) {
+            service.network.has_ipv6 = true;
+            has_dynamic_address |= service.network.ipv6_address.is_none();
+        }
+        if has_dynamic_address {
             self.warn(
                 &definition.name.at,
                 "only the names of services with an `ipv6_address` resolve to IPv6 addresses",

@@ -94,14 +94,23 @@ fn address(interface: &Interface, ip: IpAddr, prefix: u8) -> Vec<u8> {
 }
 
 fn route(interface: &Interface, to: IpAddr, prefix: u8) -> Vec<u8> {
-    let ((family, octets), main_table, by_kernel) = (family_and_octets(to), 254, 2);
-    let (scope, source) = if to.is_ipv4() { (SCOPE_LINK, interface.ipv4.into()) } else { (0, interface.ipv6.into()) };
+    let ((family, octets), main_table) = (family_and_octets(to), 254);
+    let is_remote = matches!(to, IpAddr::V4(to) if to & interface.netmask() != interface.ipv4 & interface.netmask());
+    let gateway = interface.gateway.filter(|_| is_remote);
+    let origin = if gateway.is_some() { 3 } else { 2 }; // RTPROT_BOOT or RTPROT_KERNEL
+    let scope = if to.is_ipv4() && gateway.is_none() { SCOPE_LINK } else { 0 };
+    let source = if to.is_ipv4() { Some(interface.ipv4.into()) } else { interface.ipv6.map(IpAddr::V6) };
     let kind = if interface.index == LOOPBACK { 2 } else { 1 }; // RTN_LOCAL or RTN_UNICAST
-    let mut body = vec![family, prefix, 0, 0, main_table, by_kernel, scope, kind, 0, 0, 0, 0];
+    let mut body = vec![family, prefix, 0, 0, main_table, origin, scope, kind, 0, 0, 0, 0];
     if prefix > 0 {
         body.extend(attribute(1, &octets)); // RTA_DST
     }
-    body.extend(attribute(7, &family_and_octets(source).1)); // RTA_PREFSRC
+    if let Some(gateway) = gateway {
+        body.extend(attribute(5, &gateway.octets())); // RTA_GATEWAY
+    }
+    if let Some(source) = source.filter(|_| prefix > 0 || gateway.is_none()) {
+        body.extend(attribute(7, &family_and_octets(source).1)); // RTA_PREFSRC
+    }
     body.extend(attribute(4, &interface.index.to_le_bytes())); // RTA_OIF
     body
 }
@@ -126,13 +135,14 @@ impl Netlink {
             GET_LINK => return all.iter().map(link).collect(),
             GET_ADDRESS => {
                 let ipv4 = all.iter().map(|one| address(one, one.ipv4.into(), one.ipv4_prefix));
-                ipv4.chain(all.iter().map(|one| address(one, one.ipv6.into(), one.ipv6_prefix))).collect()
+                ipv4.chain(all.iter().filter_map(|one| Some(address(one, one.ipv6?.into(), one.ipv6_prefix)))).collect()
             }
-            GET_ROUTE => vec![
-                route(ethernet, Ipv4Addr::UNSPECIFIED.into(), 0),
-                route(ethernet, (ethernet.ipv4 & ethernet.netmask()).into(), ethernet.ipv4_prefix),
-                route(ethernet, ethernet.ipv6_network(ethernet.ipv6).into(), ethernet.ipv6_prefix),
-            ],
+            GET_ROUTE => {
+                let ipv4 = [(Ipv4Addr::UNSPECIFIED, 0), (ethernet.ipv4 & ethernet.netmask(), ethernet.ipv4_prefix)];
+                let ipv6 =
+                    ethernet.ipv6.map(|ip| route(ethernet, ethernet.ipv6_network(ip).into(), ethernet.ipv6_prefix));
+                ipv4.into_iter().map(|(to, prefix)| route(ethernet, to.into(), prefix)).chain(ipv6).collect()
+            }
             _ => Vec::new(),
         };
         list.retain(|body| !matches!(family, Some(family @ (AF_INET | AF_INET6)) if family != body[0]));
@@ -155,14 +165,15 @@ impl Netlink {
                     Some(&octets) => (Ipv6Addr::from(octets).into(), 128),
                     None => ((*octets.first_chunk::<4>().ok_or(EINVAL)?).into(), 32),
                 };
-                let network = ethernet.ipv6_network(ethernet.ipv6);
-                let is_on_link = matches!(to, IpAddr::V6(ip) if ethernet.ipv6_network(ip) == network);
+                let network = ethernet.ipv6.map(|ip| ethernet.ipv6_network(ip));
+                let is_on_link = matches!(to, IpAddr::V6(ip) if Some(ethernet.ipv6_network(ip)) == network);
                 match machine_of(to) {
                     _ if to.is_loopback() => Ok(route(loopback, to, prefix)),
-                    machine if machine == Some(ethernet.ipv4) || to == ethernet.ipv6 => {
+                    _ if to.is_ipv6() && network.is_none() => Err(ENETUNREACH),
+                    machine if machine == Some(ethernet.ipv4) || ethernet.ipv6.is_some_and(|own| to == own) => {
                         Ok(route(&Interface { index: LOOPBACK, ..*ethernet }, to, prefix))
                     }
-                    None if !is_on_link || network == ipv6_of(Ipv4Addr::UNSPECIFIED) => Err(ENETUNREACH),
+                    None if !is_on_link || network == Some(ipv6_of(Ipv4Addr::UNSPECIFIED)) => Err(ENETUNREACH),
                     _ => Ok(route(ethernet, to, prefix)),
                 }
             }

@@ -4,6 +4,7 @@ mod dns;
 mod icmp;
 pub(crate) mod interface;
 pub(crate) mod namespace;
+mod neighbors;
 mod published;
 mod resolver;
 mod routing;
@@ -39,6 +40,10 @@ pub(crate) struct Network {
     hosts: Vec<(String, Ipv4Addr)>,
     /// Those among them that are stopped containers.
     stopped: Vec<Ipv4Addr>,
+    /// Those whose published ports have no proxy at present.
+    unpublished: Vec<Ipv4Addr>,
+    /// The machines that a container has heard from.
+    neighbors: BTreeMap<Ipv4Addr, neighbors::Neighbor>,
     options: NetworkOptions,
     /// The clients of the queries that have been forwarded, by port.
     forwarded: BTreeMap<u16, SocketAddr>,
@@ -50,8 +55,8 @@ pub(crate) struct Network {
     outgoing: VecDeque<Packet>,
 }
 
-duplicate!(Network: deep [sockets, membership] clone [address, hosts, stopped, options, forwarded, dns_outage, counter,
-    outgoing]);
+duplicate!(Network: deep [sockets, membership] clone [address, hosts, stopped, unpublished, neighbors, options,
+    forwarded, dns_outage, counter, outgoing]);
 
 fn interface_of(ip: IpAddr) -> u32 {
     if ip.is_loopback() { LOOPBACK } else { ETHERNET }
@@ -69,6 +74,8 @@ impl Network {
             address,
             hosts,
             stopped: Vec::new(),
+            unpublished: Vec::new(),
+            neighbors: BTreeMap::new(),
             options,
             forwarded: BTreeMap::new(),
             dns_outage: resolver::Outage::default(),
@@ -82,6 +89,7 @@ impl Network {
     /// Drops the sockets that have outlived their processes. The faults in force remain.
     pub(crate) fn restart(&mut self, nonce: u32) {
         self.sockets = Table::default();
+        self.neighbors.clear();
         self.counter = nonce;
         self.forget_queries();
     }
@@ -196,6 +204,7 @@ impl Network {
     }
 
     pub(crate) fn receive(&mut self, packet: Packet, now: Nanos) {
+        self.note_neighbor(&packet, now);
         if let Some(packet) = self.distribute(packet) {
             self.answer_echo(&packet);
             self.deliver(packet, now);
@@ -227,7 +236,11 @@ impl Network {
     fn receive_segment(&mut self, from: SocketAddr, to: SocketAddr, segment: Segment, now: Nanos) {
         let owner = self.owner(from, to, &segment).or_else(|| self.translated_owner(from, to, &segment));
         if let Some(socket) = owner {
+            let is_for_proxy = segment.flag == Flag::Reset && self.has_proxy(from, &socket);
             let Socket { role: Role::Stream(stream), options, .. } = &mut *socket.borrow_mut() else { return };
+            if is_for_proxy && stream.connection.state == State::SynSent {
+                return stream.connection.accept_by_proxy(now);
+            }
             stream.connection.on_segment(segment, now, options);
         } else if let Some(socket) = self.receiver(false, from, to).filter(|_| segment.flag == Flag::Syn) {
             let Socket { role: Role::Listener(listener), options, ipv6, .. } = &mut *socket.borrow_mut() else {
@@ -243,22 +256,17 @@ impl Network {
                     .pending
                     .push((self.add(server), (options.defer_accept > 0).then(|| now + options.defer_accept)));
             }
-        } else if segment.flag != Flag::Reset {
-            let reset = Segment { flag: Flag::Reset, connection: segment.connection, ..Segment::default() };
-            self.reject(from, to, Body::Tcp(reset));
+        } else {
+            self.refuse(from, to, &segment);
         }
     }
 
-    /// Fails the connection of a request to a stopped container, if it has waited long enough.
-    fn gives_up_on_stopped_host(&mut self, packet: &Packet) -> bool {
-        if !packet.is_connection_request() || !self.stopped.contains(packet.to.ip()) {
-            return false;
+    /// Responds to a segment that no socket takes.
+    fn refuse(&mut self, from: SocketAddr, to: SocketAddr, segment: &Segment) {
+        if segment.flag != Flag::Reset {
+            let reset = Segment { flag: Flag::Reset, connection: segment.connection, ..Segment::default() };
+            self.reject(from, to, Body::Tcp(reset));
         }
-        let peer = SocketAddr::new(packet.destination, packet.to.port());
-        let is_sender = |socket: &Socket| socket.local.port() == packet.from.port() && socket.peer == Some(peer);
-        let Some(socket) = self.find(|socket| is_sender(socket) && !socket.is_udp()) else { return false };
-        let Role::Stream(stream) = &mut socket.borrow_mut().role else { return false };
-        stream.connection.on_missing_host()
     }
 
     /// Returns when [`transmit`](Network::transmit) has something to do without further input.
@@ -278,10 +286,10 @@ impl Network {
                 if self.is_local((*packet.to.ip()).into()) {
                     self.receive(packet, now);
                     changed = true;
-                } else if self.gives_up_on_stopped_host(&packet) {
+                } else if let Some(packet) = self.resolve_neighbor(packet, now) {
+                    self.pass_to_owner(packet).into_iter().for_each(&mut *send);
+                } else {
                     changed = true;
-                } else if let Some(packet) = self.pass_to_owner(packet) {
-                    send(packet);
                 }
             }
             if !changed {

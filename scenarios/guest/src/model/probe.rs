@@ -1,13 +1,12 @@
 //! A TCP client outside all machines, like the host behind a container's published port.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 
 use shaketable_sim::time::Instant;
 
 use super::client::{FIRST_PORT, TcpClient};
 use super::packet::{Body, Flag, Packet, Segment};
-
-const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 255, 254);
+use crate::network::Subnet;
 
 /// The rest of a response is read and discarded.
 const MAX_RESPONSE: usize = 1 << 20;
@@ -24,14 +23,14 @@ impl Probe {
     /// Starts to connect. Concurrent probes need different numbers. Without a request, the probe
     /// resets the connection instead of completing the handshake, so the program never sees it.
     pub fn new(to: SocketAddrV4, number: u32, request: Vec<u8>) -> Probe {
-        let mut client = TcpClient::new(ADDRESS, number, to);
+        let mut client = TcpClient::new(Subnet::HOST, number, to);
         client.write(&request);
         Probe { client, has_request: !request.is_empty(), response: Vec::new(), has_ended: false }
     }
 
     /// Returns whether a packet is for any probe.
     pub fn is_receiver(packet: &Packet) -> bool {
-        *packet.to.ip() == ADDRESS && packet.to.port() >= FIRST_PORT
+        *packet.to.ip() == Subnet::HOST && packet.to.port() >= FIRST_PORT
     }
 
     /// Returns the reset for a packet whose probe no longer exists.

@@ -25,6 +25,8 @@ const RETRANSMIT_TIMEOUT: Nanos = 924 * SECOND;
 const ARP_REQUESTS: u32 = 3;
 /// How long a closed socket waits for its peer's FIN.
 const ORPHAN_TIMEOUT: Nanos = 60 * SECOND;
+/// How long the proxy of a published port takes to notice that nothing listens behind it.
+const PROXY_DELAY: Nanos = MILLISECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum State {
@@ -105,6 +107,8 @@ pub(super) struct Connection {
     /// When the application closed its socket.
     orphaned: Option<Nanos>,
     must_reset: bool,
+    /// When the proxy closes a connection that it cannot forward.
+    proxy_closes_at: Option<Nanos>,
     counters: Counters,
 }
 
@@ -161,6 +165,31 @@ impl Connection {
         gives_up
     }
 
+    /// Completes the handshake with a proxy whose own connection is refused.
+    pub(super) fn accept_by_proxy(&mut self, now: Nanos) {
+        self.establish(self.id, now);
+        (self.last_heard, self.proxy_closes_at) = (now, Some(now + PROXY_DELAY));
+    }
+
+    /// The proxy has not read anything, so a request turns its close into a reset.
+    fn close_by_proxy(&mut self, now: Nanos) {
+        self.proxy_closes_at = None;
+        if self.sender.buffer.is_empty() {
+            self.sender.window_end = INITIAL_WINDOW;
+            self.on_data(Segment { flag: Flag::Fin, ..Segment::default() }, now);
+            self.receiver.ack_at = None;
+        } else {
+            self.fail(ECONNRESET);
+        }
+    }
+
+    fn establish(&mut self, id: ConnectionId, now: Nanos) {
+        (self.state, self.was_established, self.id) = (State::Established, true, id);
+        (self.sender.retransmit_at, self.sender.retries) = (None, 0);
+        (self.counters.last_sent, self.counters.last_received) = (now, now);
+        self.edges.wake_all();
+    }
+
     pub(super) fn on_segment(&mut self, segment: Segment, now: Nanos, options: &Options) {
         (self.last_heard, self.keepalive_probes) = (now, 0);
         self.counters.segments_in += 1;
@@ -172,12 +201,7 @@ impl Connection {
             }
             (_, Flag::Reset) => return self.fail(if self.receiver.is_complete() { EPIPE } else { ECONNRESET }),
             (_, Flag::Syn) => return,
-            (State::SynSent | State::SynReceived, _) => {
-                (self.state, self.was_established, self.id) = (State::Established, true, segment.connection);
-                (self.sender.retransmit_at, self.sender.retries) = (None, 0);
-                (self.counters.last_sent, self.counters.last_received) = (now, now);
-                self.edges.wake_all();
-            }
+            (State::SynSent | State::SynReceived, _) => self.establish(segment.connection, now),
             _ => {}
         }
         self.on_ack(&segment, now, options);
@@ -237,7 +261,7 @@ impl Connection {
     /// Returns when [`transmit`](Connection::transmit) has something to do without further input.
     pub(super) fn deadline(&self, options: &Options) -> Option<Nanos> {
         let timers = [self.sender.retransmit_at, self.receiver.ack_at, self.keepalive_at(options), self.expiry()];
-        timers.into_iter().flatten().min().filter(|_| self.state != State::Closed)
+        self.proxy_closes_at.or(timers.into_iter().flatten().min()).filter(|_| self.state != State::Closed)
     }
 
     fn keepalive_at(&self, options: &Options) -> Option<Nanos> {
@@ -253,7 +277,10 @@ impl Connection {
     /// Handles expired timers, and sends what is due.
     pub(super) fn transmit(&mut self, now: Nanos, options: &Options, send: &mut dyn FnMut(Segment)) {
         let is_due = |timer: Option<Nanos>| timer.is_some_and(|at| at <= now);
-        if self.state == State::Closed {
+        if self.state != State::Closed && is_due(self.proxy_closes_at) {
+            self.close_by_proxy(now);
+        }
+        if self.state == State::Closed || self.proxy_closes_at.is_some() {
             return;
         }
         if self.must_reset || is_due(self.expiry()) {

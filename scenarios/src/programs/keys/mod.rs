@@ -393,6 +393,17 @@ pub(crate) static GROUP: &[Param] = &[
     optional("dns-search", Shape::Names, "the search domains in /etc/resolv.conf"),
     optional("dns-options", Shape::Names, "the options in /etc/resolv.conf"),
     optional("domainname", Shape::Text, "the domain of the machine's own name"),
+    optional("hostname", Shape::Text, "the own name of all machines of the group"),
+    optional("ipam", Shape::Table(IPAM), "the subnet of the group's addresses"),
+];
+
+/// The keys of a group's `ipam`.
+pub(crate) static IPAM: &[Param] = &[
+    optional("subnet", Shape::Text, "an IPv4 subnet, such as `172.20.0.0/24`"),
+    optional("ip-range", Shape::Text, "the part of the subnet that is assigned automatically; all of it by default"),
+    optional("gateway", Shape::Text, "the target of the default route; the first address of the range by default"),
+    optional("reserved", Shape::Names, "the addresses that are not assigned automatically"),
+    optional("ipv6", Shape::Flag, "give a service an IPv6 address too"),
 ];
 
 /// The keys of a list: any other table in `[program]` that has the key `each`.

@@ -102,7 +102,6 @@ pub(super) fn load<'a>(
         return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
     }
     let mut reader = Reader { program: settings(&args, file, paths), errors, local_placeholder: None };
-    reader.program.mentions_address = mentions_address(raw) || root.get("clients").is_some_and(mentions_address);
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
     reader.check_group_names(&args, raw);
@@ -111,6 +110,8 @@ pub(super) fn load<'a>(
     reader.processes(&args, raw);
     reader.start_date(&mut args, raw);
     reader.services(&args, raw, root);
+    let mentions = |table| mentions_address(table, &reader.program);
+    reader.program.mentions_address = mentions(raw) || root.get("clients").is_some_and(mentions);
     reader.read_discovery(&args, raw);
     let earlier_errors = reader.errors.len();
     reader.test_commands(&args, raw, root);
@@ -174,6 +175,7 @@ fn settings(args: &Args, file: &Path, paths: Paths) -> Program {
         paths,
         mounts: Vec::new(),
         mentions_address: false,
+        address_plan: Default::default(),
         relies_on_clock: args.get("relies-on-clock") == Some(&Value::Flag(true)),
         layers: Vec::new(),
         start_date: Default::default(),

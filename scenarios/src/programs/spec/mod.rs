@@ -23,6 +23,7 @@ pub(super) mod properties;
 mod search_path;
 pub(super) mod service;
 pub(super) mod start_date;
+pub(super) mod subnets;
 pub(super) mod template;
 pub(super) mod test_commands;
 pub(super) mod text;

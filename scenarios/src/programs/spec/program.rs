@@ -88,6 +88,7 @@ pub(in crate::programs) struct Program {
     pub(in crate::programs) relies_on_clock: bool,
     /// Whether the scenario passes the address of a node to a program.
     pub(in crate::programs) mentions_address: bool,
+    pub(in crate::programs) address_plan: super::subnets::AddressPlan,
     /// The large bind mounts, each with its copy in the cache.
     pub(in crate::programs) layers: Vec<(Layer, Image)>,
     pub(in crate::programs) start_date: StartDate,

@@ -7,6 +7,7 @@ use shaketable_guest::container::ProcessOptions;
 use shaketable_sim::protocol::groups::GroupRules;
 use shaketable_sim::time::Span;
 
+use super::subnets::Pool;
 use super::template::CommandLine;
 
 #[derive(Clone, Default)]
@@ -67,6 +68,11 @@ pub(in crate::programs) struct Networking {
     /// Further lines of `/etc/resolv.conf`.
     pub(in crate::programs) resolver: String,
     pub(in crate::programs) domain: Option<String>,
+    /// The host name of all its nodes.
+    pub(in crate::programs) hostname: Option<String>,
+    pub(in crate::programs) pool: Option<Pool>,
+    /// Whether one of its networks has IPv6.
+    pub(in crate::programs) has_ipv6: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Default)]

@@ -9,7 +9,7 @@ use shaketable_sim::time::Span;
 
 use super::execution_model::Feature;
 use super::program::{Group, Program};
-use super::service::{NetworkMode, Service};
+use super::service::{NetworkMode, Networking, Service};
 
 /// The one-way latency between two servers in a data center.
 const LAN: Delay = Delay::Uniform(Span::micros(50), Span::micros(300));
@@ -68,8 +68,8 @@ impl Program {
             return vec![name];
         }
         let group = self.group_of(machine, nodes);
-        let Service { hostnames, rules, .. } = &group.software.service;
-        let own = hostnames.first().filter(|_| group.nodes == 1);
+        let Service { hostnames, rules, network, .. } = &group.software.service;
+        let own = network.hostname.as_ref().or(hostnames.first().filter(|_| group.nodes == 1));
         let all = own.into_iter().chain([&name]).chain(hostnames).map(String::as_str);
         let mut names = Vec::new();
         for name in all.chain(rules.is_service.then_some(group.name)).map(str::to_owned) {
@@ -85,6 +85,16 @@ impl Program {
         self.model.has(Feature::DockerNetworks) && self.maelstrom.is_none()
     }
 
+    /// Returns whether services have the subnets, routes and neighbours of containers.
+    pub(in crate::programs) fn has_bridges(&self) -> bool {
+        self.model.has(Feature::MeasuredNetworks) && self.has_docker_networks()
+    }
+
+    /// Returns whether a machine is such a service.
+    pub(in crate::programs) fn is_on_bridge(&self, machine: usize, nodes: usize) -> bool {
+        self.has_bridges() && self.instance(machine, nodes).is_some()
+    }
+
     /// Describes the members and aliases of each network. It omits the networks' names, which
     /// depend on the location of a Compose project.
     pub(in crate::programs) fn describe_networks(&self) -> String {
@@ -94,7 +104,14 @@ impl Program {
                 *members.entry(network).or_default() += &format!("{} {aliases:?};", group.name);
             }
         }
-        format!("{:?}", members.into_values().collect::<BTreeSet<_>>())
+        let mut description = format!("{:?}", members.into_values().collect::<BTreeSet<_>>());
+        for group in &self.groups {
+            let Networking { pool, has_ipv6, .. } = &group.software.service.network;
+            if pool.is_some() || *has_ipv6 {
+                description += &format!("{} {pool:?} {has_ipv6};", group.name);
+            }
+        }
+        description
     }
 
     /// Returns the group whose network namespace a group uses, or `None` for a cycle.
@@ -142,12 +159,13 @@ impl Program {
         (0..nodes).filter_map(of_node).collect()
     }
 
-    /// Returns the address of a machine. Unless it is fixed, the third byte is even for a node and
-    /// odd for a client, and as low as the fixed addresses allow.
+    /// Returns the address of a machine. Unless it is fixed or planned, the third byte is even for
+    /// a node and odd for a client, and as low as the fixed addresses allow.
     pub(in crate::programs) fn address(&self, machine: usize, nodes: usize) -> Ipv4Addr {
         let machine = self.network_owner(machine, nodes);
-        if let Some(fixed) = self.group_of(machine, nodes).software.service.address.filter(|_| machine < nodes) {
-            return fixed;
+        let fixed = self.group_of(machine, nodes).software.service.address.filter(|_| machine < nodes);
+        if let Some(address) = fixed.or_else(|| self.address_plan.address(machine, 0)) {
+            return address;
         }
         let (first, index) = machine.checked_sub(nodes).map_or((0, machine), |client| (1, client));
         let mut candidates = (first..=u8::MAX).step_by(2).map(|subnet| Ipv4Addr::new(10, 0, subnet, index as u8 + 1));
@@ -156,7 +174,8 @@ impl Program {
 
     pub(in crate::programs) fn machine_at(&self, address: Ipv4Addr, nodes: usize) -> usize {
         let [_, _, subnet, number] = address.octets().map(usize::from);
-        self.node_fixed_at(address).unwrap_or_else(|| subnet % 2 * nodes + number - 1)
+        let known = self.address_plan.owner(address).or_else(|| self.node_fixed_at(address));
+        known.unwrap_or_else(|| subnet % 2 * nodes + number - 1)
     }
 
     pub(in crate::programs) fn node_fixed_at(&self, address: Ipv4Addr) -> Option<usize> {

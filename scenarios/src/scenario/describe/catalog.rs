@@ -75,11 +75,12 @@ impl Meaning {
 }
 
 /// The tables of scenarios of programs, each with its description.
-pub(super) const PROGRAM_TABLES: [(&str, &[Param]); 11] = [
+pub(super) const PROGRAM_TABLES: [(&str, &[Param]); 12] = [
     ("`[program]`", keys::PARAMS),
     ("`[program.maelstrom]`", keys::MAELSTROM_KEYS),
     ("`[program.groups.NAME]`", keys::GROUP),
     ("a group's `healthcheck`", keys::HEALTHCHECK),
+    ("a group's `ipam`", keys::IPAM),
     ("a mounted file that is a table", keys::MOUNTED_FILE),
     ("`[program.test]`", keys::TEST),
     ("`[program.operations]`, beside the operations", operations::SETTINGS),

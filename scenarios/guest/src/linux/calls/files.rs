@@ -63,7 +63,10 @@ impl Kernel {
     fn file_inode(&mut self, file: Key) -> &mut Inode {
         let (time, owner) = (self.files.started.unwrap_or_else(|| self.file_time()), self.default_owner());
         let original = self.image_file(file).map(ImageFile::inode);
-        let provided = || Inode { has_known_owner: false, ..Inode::new(time, owner) };
+        let provided = || match self.sandbox.is_etc_mount(&self.config, file) {
+            true => Inode::new(time, Owner { user: 0, group: 0 }),
+            false => Inode { has_known_owner: false, ..Inode::new(time, owner) },
+        };
         self.files.inodes.of_device(file.0).entry(file).or_insert_with(|| original.unwrap_or_else(provided))
     }
 

@@ -13,6 +13,7 @@ const HEADER_LEN: usize = 12;
 const MAX_RESPONSE: usize = 512;
 const A: u16 = 1;
 const PTR: u16 = 12;
+const MX: u16 = 15;
 const AAAA: u16 = 28;
 const ANY: u16 = 255;
 const INTERNET: u16 = 1;
@@ -107,10 +108,13 @@ pub(super) fn respond(
         let start = [0xc000 | HEADER_LEN as u16, *kind, INTERNET].map(u16::to_be_bytes).concat();
         [&start[..], &TTL_SECONDS.to_be_bytes(), &(data.len() as u16).to_be_bytes(), data].concat()
     };
-    let mut records = records(name, hosts, options);
+    let asked = u16::from_be_bytes([high, low]);
+    // Docker passes all other types to the next server, even for the name of a container.
+    let is_known_type = options.bridge.is_none() || [A, AAAA, MX, PTR].contains(&asked);
+    let mut records = if is_known_type { records(name, hosts, options) } else { Vec::new() };
     let first = rotation.checked_rem(records.len()).unwrap_or(0);
     records.rotate_left(first);
-    let wanted = records.iter().filter(|(kind, _)| [*kind, ANY].contains(&u16::from_be_bytes([high, low])));
+    let wanted = records.iter().filter(|(kind, _)| [*kind, ANY].contains(&asked));
     let mut len = HEADER_LEN + question.len();
     let fits = |answer: &Vec<u8>| {
         len += answer.len();

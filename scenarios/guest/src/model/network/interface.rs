@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use crate::Config;
-use crate::network::NetworkOptions;
+use crate::network::{NetworkOptions, Subnet};
 
 pub(crate) const LOOPBACK: u32 = 1;
 pub(crate) const ETHERNET: u32 = 2;
@@ -20,7 +20,8 @@ pub(crate) struct Interface {
     pub(crate) flags: u32,
     pub(crate) ipv4: Ipv4Addr,
     pub(crate) ipv4_prefix: u8,
-    pub(crate) ipv6: Ipv6Addr,
+    pub(crate) gateway: Option<Ipv4Addr>,
+    pub(crate) ipv6: Option<Ipv6Addr>,
     pub(crate) ipv6_prefix: u8,
 }
 
@@ -38,6 +39,11 @@ pub(crate) fn machine_of(ip: IpAddr) -> Option<Ipv4Addr> {
 }
 
 impl NetworkOptions {
+    /// Returns whether `eth0` has an IPv6 address.
+    pub(crate) fn has_ipv6(&self) -> bool {
+        self.bridge.as_ref().is_none_or(|bridge| bridge.has_ipv6)
+    }
+
     pub(crate) fn static_ipv6_of(&self, machine: Ipv4Addr) -> Option<Ipv6Addr> {
         self.static_ipv6.iter().find(|(owner, _)| *owner == machine).map(|(_, ip)| *ip)
     }
@@ -66,9 +72,11 @@ pub(crate) fn interfaces(machine: Ipv4Addr, options: &NetworkOptions) -> [Interf
         flags: 0x1_0049, // UP, LOOPBACK, RUNNING, LOWER_UP
         ipv4: Ipv4Addr::LOCALHOST,
         ipv4_prefix: 8,
-        ipv6: Ipv6Addr::LOCALHOST,
+        gateway: None,
+        ipv6: Some(Ipv6Addr::LOCALHOST),
         ipv6_prefix: 128,
     };
+    let bridge = options.bridge.as_ref();
     let ethernet = Interface {
         index: ETHERNET,
         name: "eth0",
@@ -77,8 +85,9 @@ pub(crate) fn interfaces(machine: Ipv4Addr, options: &NetworkOptions) -> [Interf
         mtu: 1500,
         flags: 0x1_1043, // UP, BROADCAST, RUNNING, MULTICAST, LOWER_UP
         ipv4: machine,
-        ipv4_prefix: 16,
-        ipv6: options.static_ipv6_of(machine).unwrap_or_else(|| ipv6_of(machine)),
+        ipv4_prefix: bridge.map_or(Subnet::around(machine), |bridge| bridge.subnet).prefix(),
+        gateway: bridge.map(|bridge| bridge.gateway),
+        ipv6: options.has_ipv6().then(|| options.static_ipv6_of(machine).unwrap_or_else(|| ipv6_of(machine))),
         ipv6_prefix: 64,
     };
     [loopback, ethernet]

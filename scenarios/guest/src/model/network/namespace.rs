@@ -187,6 +187,7 @@ impl Network {
     pub(super) fn read_inbox(&mut self, now: Nanos) {
         for packet in self.with_own_member(|member| std::mem::take(&mut member.inbox)).unwrap_or_default() {
             if self.is_local((*packet.to.ip()).into()) {
+                self.note_neighbor(&packet, now);
                 self.deliver(packet, now);
             } else {
                 self.outgoing.push_back(packet);

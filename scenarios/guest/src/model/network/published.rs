@@ -27,14 +27,23 @@ impl Network {
         }
     }
 
+    fn published_port(&self, to: SocketAddr) -> Option<&PublishedPort> {
+        let mut all = self.options.published.iter();
+        all.find(|port| port.local.contains(&to.port()) && port.addresses().contains(&to.ip()))
+    }
+
+    /// Returns whether a socket reaches a service through a proxy, like `docker-proxy`.
+    pub(super) fn has_proxy(&self, service: SocketAddr, socket: &Shared) -> bool {
+        let IpAddr::V4(service) = service.ip() else { return false };
+        let port = socket.borrow().peer.and_then(|peer| self.published_port(peer));
+        port.is_some_and(|port| port.has_proxy) && !service.is_loopback() && !self.unpublished.contains(&service)
+    }
+
     fn published_target(&self, packet: &Packet) -> Option<SocketAddr> {
-        let port =
-            self.options.published.iter().find(|port| {
-                port.local.contains(&packet.to.port()) && port.addresses().contains(&packet.destination)
-            })?;
+        let to = SocketAddr::new(packet.destination, packet.to.port());
+        let port = self.published_port(to)?;
         let Body::Tcp(segment) = &packet.body else { return None };
         let from = SocketAddr::new(packet.source, packet.from.port());
-        let to = SocketAddr::new(packet.destination, packet.to.port());
         let has_listener = || segment.flag == Flag::Syn && self.receiver(false, from, to).is_some();
         if self.owner(from, to, segment).is_some() || has_listener() {
             return None;

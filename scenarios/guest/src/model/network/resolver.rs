@@ -36,6 +36,7 @@ impl Network {
         self.address = addressing.address;
         self.hosts.clone_from(&addressing.hosts);
         self.stopped.clone_from(&addressing.stopped);
+        self.unpublished.clone_from(&addressing.unpublished);
         self.dns_outage.error = addressing.dns_error;
         for (client, query) in mem::take(&mut self.dns_outage.unanswered) {
             self.resolve(client, query);

@@ -11,6 +11,7 @@ use crate::model::abi::{EACCES, EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EINVAL,
 use crate::model::packet::Packet;
 use crate::model::socket::message::Outgoing;
 use crate::model::socket::{Icmp, Shared, Socket};
+use crate::network::Bridge;
 
 const FIRST_EPHEMERAL_PORT: u16 = 32_768;
 const EPHEMERAL_PORTS: u32 = 28_232;
@@ -26,11 +27,22 @@ pub(super) fn compete(one: &Socket, other: &Socket) -> bool {
 
 impl Network {
     pub(super) fn is_local(&self, ip: IpAddr) -> bool {
-        ip.is_loopback() || ip.is_unspecified() || self.options.machine_of(ip) == Some(self.address)
+        ip.is_loopback() || ip.is_unspecified() || self.machine_of(ip) == Some(self.address)
+    }
+
+    /// Returns the machine that would own an address, if `eth0` has that family.
+    fn machine_of(&self, ip: IpAddr) -> Option<Ipv4Addr> {
+        self.options.machine_of(ip).filter(|_| ip.is_ipv4() || self.options.has_ipv6())
     }
 
     pub(super) fn is_reachable(&self, ip: IpAddr) -> bool {
-        self.is_local(ip) || self.hosts.iter().any(|(_, host)| self.options.machine_of(ip) == Some(*host))
+        let has_route = |bridge: &Bridge| match ip {
+            IpAddr::V4(ip) => bridge.separated.contains(&ip) || bridge.links.iter().any(|link| link.contains(ip)),
+            IpAddr::V6(_) => false,
+        };
+        self.is_local(ip)
+            || self.machine_of(ip).is_some_and(|machine| self.is_host(machine))
+            || self.options.bridge.as_ref().is_some_and(has_route)
     }
 
     /// Names the machines of a packet's static IPv6 addresses, which only the options tell.
@@ -122,7 +134,8 @@ impl Network {
         };
         let interface =
             interfaces(self.address, &self.options).into_iter().find(|one| one.index == index).ok_or(ENODEV)?;
-        let from = source.unwrap_or(if ip.is_ipv4() { interface.ipv4.into() } else { interface.ipv6.into() });
+        let own = if ip.is_ipv4() { Some(interface.ipv4.into()) } else { interface.ipv6.map(IpAddr::V6) };
+        let from = source.or(own).ok_or(ENETUNREACH)?;
         // Programs connect a UDP socket to a public address to learn their own.
         let has_route = self.is_reachable(ip) || (socket.is_udp() && (ip.is_ipv4() || ip.is_multicast()));
         if ip.is_ipv6() && bound.is_ipv4() {

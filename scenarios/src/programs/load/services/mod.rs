@@ -1,5 +1,6 @@
 //! Reads the keys of services.
 
+mod ipam;
 mod network;
 
 use std::net::Ipv4Addr;
@@ -80,6 +81,7 @@ impl Reader {
         for (index, &(.., place)) in (1..).zip(&groups) {
             self.check_namespace(index, place);
         }
+        self.plan_addresses(raw);
         // A saved case may come from a search, whose faults skip exempt nodes when they are due.
         for fault in items(root.get("fault")).iter().flat_map(Raw::entries).filter(|_| root.get("recorded").is_none()) {
             for (target, place) in ["node", "from", "to", "side"].iter().flat_map(|key| texts(fault.value.get(key))) {

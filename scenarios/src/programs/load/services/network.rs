@@ -5,11 +5,13 @@ use std::net::{IpAddr, Ipv6Addr};
 use shaketable_sim::param::{ParamError, Raw, suggest};
 use shaketable_sim::protocol::groups::FAULT_CLASSES;
 
-use super::{MAX_HOSTNAME, MAX_LABEL, Reader, text, texts};
+use super::{MAX_HOSTNAME, MAX_LABEL, Reader, ipam, text, texts};
 use crate::programs::spec::service::{NetworkMode, Networking};
 use crate::programs::spec::text::printable;
 
-const KEYS: [&str; 10] = [
+const KEYS: [&str; 12] = [
+    "ipam",
+    "hostname",
     "ipv6-address",
     "networks",
     "network-mode",
@@ -22,7 +24,7 @@ const KEYS: [&str; 10] = [
     "domainname",
 ];
 
-fn expected(what: &str, found: &str, place: &Raw) -> ParamError {
+pub(super) fn expected(what: &str, found: &str, place: &Raw) -> ParamError {
     place.error(format!("expected {what}, found `{}`", printable(found)))
 }
 
@@ -65,8 +67,9 @@ impl Reader {
             }
             return;
         }
-        // Every Compose file yields these two keys. Version 2 runs it on one network.
-        let is_implied = |key: &str| self.program.maelstrom.is_none() && ["networks", "container-name"].contains(&key);
+        // Compose files yield these keys. Version 2 runs them on one network.
+        let implied = ["networks", "container-name", "ipam", "hostname"];
+        let is_implied = |key: &str| self.program.maelstrom.is_none() && implied.contains(&key);
         let places = KEYS.into_iter().filter(|key| !is_implied(key)).filter_map(|key| raw.get(key));
         let message = "this requires the interface `network`, and version 3 of the execution model";
         self.errors.extend(places.map(|place| place.error(message)));
@@ -92,6 +95,14 @@ impl Reader {
         }
         network.domain =
             texts(raw.get("domainname")).next().map(|(name, place)| self.valid_name(name, MAX_LABEL, place));
+        // Older versions run the same Compose files without these keys.
+        if self.program.has_bridges() {
+            network.hostname =
+                texts(raw.get("hostname")).next().map(|(name, place)| self.valid_name(name, MAX_LABEL, place));
+            if let Some(table) = raw.get("ipam").filter(|_| network.mode == NetworkMode::Own) {
+                (network.pool, network.has_ipv6) = (ipam::pool(table)?, ipam::has_ipv6(table));
+            }
+        }
         Ok(network)
     }
 

@@ -1,10 +1,10 @@
 //! The machines that a machine reaches, and the names by which it knows them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use shaketable_containers::compose::PortMapping;
-use shaketable_guest::network::{NetworkOptions, PublishedPort};
+use shaketable_guest::network::{Bridge, NetworkOptions, PublishedPort, Subnet};
 use shaketable_sim::id::NodeId;
 
 use super::Config;
@@ -98,7 +98,10 @@ impl Config {
         let mut records = Vec::new();
         // A container in another's namespace has no name on the networks.
         let is_named = |other: &usize| self.owner(*other) == *other || self.is_outside(me);
-        for other in (0..self.nodes + self.clients).filter(is_reached).filter(is_named) {
+        // A client without a machine would take the address of the gateway, and never answer.
+        let has_clients = self.program.client.is_some() || self.program.address_plan.is_empty();
+        let machines = self.nodes + if has_clients { self.clients } else { 0 };
+        for other in (0..machines).filter(is_reached).filter(is_named) {
             records.extend(self.names(other, me).into_iter().map(|name| (name, address(other))));
         }
         for (alias, group) in &self.networking(me).links {
@@ -134,6 +137,11 @@ impl Config {
         lines
     }
 
+    /// Returns whether a machine's published ports accept connections while their services run.
+    pub(in crate::programs) fn has_proxies(&self, machine: NodeId) -> bool {
+        self.program.has_bridges() && self.has_local_tests(machine)
+    }
+
     /// Returns the ports of `localhost` on the test machine. Only one replica can have a port.
     fn published_ports(&self) -> Vec<PublishedPort> {
         let mut ports = Vec::new();
@@ -144,14 +152,44 @@ impl Config {
                 local: local..=local + further,
                 host: host.clone(),
                 target,
+                has_proxy: self.program.has_bridges() && group.software.service.network.mode != NetworkMode::Host,
             };
             ports.extend(group.software.service.local_ports.iter().map(publish));
         }
         if let Some(group) = self.program.host_group().filter(|_| self.program.model.has(Feature::HostPorts)) {
             let host = self.name(NodeId::at(self.program.members(group).start));
-            ports.push(PublishedPort { address: None, local: 1..=u16::MAX, host, target: 1 });
+            ports.push(PublishedPort { address: None, local: 1..=u16::MAX, host, target: 1, has_proxy: false });
         }
         ports
+    }
+
+    /// Returns the subnet and the gateway of an owner of an interface.
+    fn subnet(&self, machine: usize) -> (Subnet, Ipv4Addr) {
+        let address = self.program.address(machine, self.nodes);
+        let default = Subnet::around(address);
+        let declared = self.networking(machine).pool.as_ref().filter(|pool| pool.subnet.contains(address));
+        declared
+            .map_or((default, Ipv4Addr::from_bits(default.last().to_bits() - 1)), |pool| (pool.subnet, pool.gateway))
+    }
+
+    /// Returns the attachment of a service, whose interface is that of `me`.
+    fn bridge(&self, me: usize) -> Bridge {
+        let owners = (0..self.nodes).filter(|&node| self.owner(node) == node);
+        let (reached, others): (Vec<_>, Vec<_>) = owners.partition(|&node| self.reaches(me, node));
+        let has_static_ipv6 = |&node: &usize| self.software(NodeId::at(node)).service.ipv6_address.is_some();
+        let (subnet, gateway) = self.subnet(me);
+        let mut bridge = Bridge {
+            subnet,
+            gateway,
+            has_ipv6: self.networking(me).has_ipv6 || reached.iter().any(has_static_ipv6),
+            links: Vec::new(),
+            separated: Vec::new(),
+        };
+        if self.networking(me).mode != NetworkMode::None {
+            bridge.links.extend(reached.into_iter().map(|node| self.subnet(node).0).collect::<BTreeSet<_>>());
+            bridge.separated.extend(others.into_iter().map(|node| self.program.address(node, self.nodes)));
+        }
+        bridge
     }
 
     pub(in crate::programs) fn network_options(&self, machine: usize, records: &[Record]) -> NetworkOptions {
@@ -170,6 +208,7 @@ impl Config {
             hosts_file.extend(names.map(|names| (names, IpAddr::V6(*ipv6))).collect::<Vec<_>>());
         }
         NetworkOptions {
+            bridge: self.program.is_on_bridge(machine, self.nodes).then(|| self.bridge(owner)),
             starts_fresh: self.program.has_endpoint(machine, self.nodes),
             static_ipv6,
             published: if self.has_local_tests(NodeId::at(machine)) { self.published_ports() } else { Vec::new() },

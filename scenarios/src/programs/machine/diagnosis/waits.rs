@@ -178,8 +178,10 @@ impl View<'_> {
     fn peer_name(&self, connection: &TcpConnection) -> String {
         let (config, address) = (&self.host.config, connection.peer.ip().to_canonical());
         let is_machine = |node: &NodeId| node.index() < config.nodes + config.clients;
+        let plan = &config.program.address_plan;
         let by_address = match address {
             _ if address.is_loopback() => Some(self.host.node),
+            IpAddr::V4(address) if !plan.is_empty() => plan.owner(address).map(NodeId::at).filter(is_machine),
             IpAddr::V4(address) if address.octets()[3] > 0 => Some(config.machine_at(address)).filter(is_machine),
             _ => None,
         };

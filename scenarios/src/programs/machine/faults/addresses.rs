@@ -19,13 +19,13 @@ impl Addresses {
         *changes = changes.wrapping_add(1);
     }
 
-    /// Returns the current address of a machine. The third byte keeps its parity, so that
-    /// [`Config::machine_at`] still finds the machine.
+    /// Returns the current address of a machine. Unless it is planned, the third byte keeps its
+    /// parity, so that [`Config::machine_at`] still finds the machine.
     pub(in crate::programs) fn of(&self, machine: NodeId, config: &Config) -> Ipv4Addr {
         let mut octets = config.program.address(machine.index(), config.nodes).octets();
         let changes = self.0.get(&machine).copied().unwrap_or(0);
         octets[2] = octets[2].wrapping_add(changes.wrapping_mul(2));
-        octets.into()
+        config.program.address_plan.address(machine.index(), changes.into()).unwrap_or(octets.into())
     }
 
     /// Returns whether a machine has given up this address.
@@ -41,6 +41,7 @@ impl Addresses {
         config: &Config,
     ) -> Addressing {
         let stopped: Vec<Ipv4Addr> = stopped.iter().map(|node| self.of(*node, config)).collect();
+        let (stopped, unpublished) = if config.is_client(me) { (Vec::new(), stopped) } else { (stopped, Vec::new()) };
         let original = config.program.address(me.index(), config.nodes);
         let address = self.of(me, config);
         let mut hosts = config.dns_records(me.index());
@@ -61,6 +62,6 @@ impl Addresses {
         for (_, ip) in hosts_file.iter_mut().filter(|(_, ip)| *ip == original) {
             *ip = address.into();
         }
-        Addressing { address, hosts, hosts_file, dns_error, stopped }
+        Addressing { address, hosts, hosts_file, dns_error, stopped, unpublished }
     }
 }

@@ -186,8 +186,10 @@ impl Faults {
     ) -> Fate {
         let segment = Flow::of(packet);
         if self.has_stale_address(packet, config) {
-            // Linux would soon report an unreachable host, instead of retrying for minutes.
-            if let Some((flow, _)) = segment.filter(|_| !packet.is_reset()) {
+            // Linux would soon report an unreachable host, instead of retrying for minutes. The
+            // neighbour table of a container decides when.
+            let waits = packet.is_connection_request() && config.program.is_on_bridge(from.index(), config.nodes);
+            if let Some((flow, _)) = segment.filter(|_| !packet.is_reset() && !waits) {
                 self.assign(from, Task::Receive(flow.reversed().reset()));
             }
             return Fate::Dropped;

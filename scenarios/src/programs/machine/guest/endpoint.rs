@@ -71,7 +71,7 @@ impl Guest {
     pub(super) fn update_stopped_peers(&mut self) {
         let peers = self.cluster.peers.borrow();
         if self.endpoint.known_changes.replace(peers.endpoint_changes) == Some(peers.endpoint_changes)
-            || self.config.is_client(self.me)
+            || (self.config.is_client(self.me) && !self.config.has_proxies(self.me))
         {
             return;
         }
@@ -102,7 +102,7 @@ impl Guest {
     }
 
     pub(super) fn on_lookup_of_stopped(&mut self, server: NodeId, io: &mut Io<'_>) {
-        if !self.endpoint.stopped_peers.contains(&server) {
+        if !self.endpoint.stopped_peers.contains(&server) || self.config.is_client(self.me) {
             return;
         }
         self.cluster.peers.borrow_mut().on_failed_lookup(self.me, server);

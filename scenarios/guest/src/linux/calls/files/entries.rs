@@ -11,9 +11,10 @@ use syscalls::Sysno;
 use super::lookup::{Handle, as_path};
 use crate::linux::calls::directories::PathAt;
 use crate::linux::kernel::Kernel;
+use crate::linux::sandbox::Sandbox;
 use crate::linux::state::call::{Call, Fd, Outcome, Reply, fail};
 use crate::linux::state::files::{Place, key};
-use crate::model::abi::{EINVAL, EPERM, when};
+use crate::model::abi::{EBUSY, EINVAL, EPERM, when};
 use crate::model::metadata::Inode;
 
 /// A name in a directory. It need not exist.
@@ -60,6 +61,10 @@ impl Kernel {
         if entries.first().is_some_and(|(file, _)| file.is_some() == removes) {
             for (file, entry) in entries.iter().filter(|(_, entry)| entry.directory.metadata.is_dir()) {
                 self.check_entry(call, &entry.directory.metadata, file.as_ref())?;
+                let has_name = Sandbox::ETC_MOUNTS.iter().any(|name| name.as_bytes() == entry.place.name);
+                if has_name && file.as_ref().is_some_and(|file| self.sandbox.is_etc_mount(&self.config, key(file))) {
+                    return fail(EBUSY);
+                }
             }
         }
         let outcome = handler(self, call)?;

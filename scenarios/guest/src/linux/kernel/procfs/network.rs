@@ -37,6 +37,7 @@ pub(super) fn entries(config: &Config) -> Entries {
     let all @ [_, ethernet] = config.interfaces();
     let counters = all.map(|one| format!("{:>6}:{}\n", one.name, "       0".repeat(16))).concat();
     let addresses = all.map(|Interface { ipv6, index, ipv6_prefix, name, .. }| {
+        let Some(ipv6) = ipv6 else { return String::new() };
         let scope = if ipv6.is_loopback() { 0x10 } else { 0 };
         format!("{:032x} {index:02x} {ipv6_prefix:02x} {scope:02x} 80 {name:>8}\n", ipv6.to_bits())
     });
@@ -80,15 +81,18 @@ pub(super) fn entries(config: &Config) -> Entries {
     entries
 }
 
-fn routes(Interface { name, ipv4, ipv4_prefix, .. }: Interface) -> String {
+fn routes(Interface { name, ipv4, ipv4_prefix, gateway, .. }: Interface) -> String {
     let lines = [0, u32::MAX << (32 - ipv4_prefix)].map(|mask| {
-        let [network, mask] = [ipv4.to_bits() & mask, mask].map(u32::swap_bytes);
-        format!("{name}\t{network:08X}\t00000000\t0001\t0\t0\t0\t{mask:08X}\t0\t0\t0\n")
+        let gateway = gateway.filter(|_| mask == 0).map_or(0, Ipv4Addr::to_bits);
+        let flags = if gateway == 0 { 1 } else { 3 }; // RTF_UP, and RTF_GATEWAY
+        let [network, gateway, mask] = [ipv4.to_bits() & mask, gateway, mask].map(u32::swap_bytes);
+        format!("{name}\t{network:08X}\t{gateway:08X}\t{flags:04X}\t0\t0\t0\t{mask:08X}\t0\t0\t0\n")
     });
     format!("Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n{}", lines.concat())
 }
 
 fn ipv6_routes(Interface { name, ipv6, ipv6_prefix, .. }: Interface) -> String {
+    let Some(ipv6) = ipv6 else { return String::new() };
     let (network, none) = (ipv6.to_bits() & u128::MAX << (128 - ipv6_prefix), "0".repeat(32));
     format!("{network:032x} {ipv6_prefix:02x} {none} 00 {none} 00000100 00000001 00000000 00000001 {name:>8}\n")
 }

@@ -9,10 +9,17 @@ use nix::unistd::symlinkat;
 
 use super::{HOST_ETC, sorted_entries};
 use crate::linux::sandbox::Sandbox;
+use crate::linux::state::files::key;
+use crate::model::metadata::Key;
 use crate::model::network::NAME_SERVER;
 use crate::{Config, DATA};
 
 const NOBODY: u32 = 65534;
+
+/// The first lines of `/etc/hosts`.
+const HOSTS: &str = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n";
+const CONTAINER_HOSTS: &str = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\nfe00::0\tip6-localnet\n\
+                               ff00::0\tip6-mcastprefix\nff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n";
 
 /// A program can replace `/etc/hosts` by a sparse file of any size.
 const MAX_HOSTS_FILE: u64 = 1 << 20;
@@ -29,9 +36,10 @@ fn accounts(user: u32) -> (String, String) {
 }
 
 fn hosts_file(config: &Config) -> String {
-    let mut hosts = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
+    let (start, gap) = if config.network.bridge.is_some() { (CONTAINER_HOSTS, '\t') } else { (HOSTS, ' ') };
+    let mut hosts = start.to_owned();
     match &config.network.hosts_file {
-        Some(lines) => lines.iter().for_each(|(names, address)| _ = writeln!(hosts, "{address} {names}")),
+        Some(lines) => lines.iter().for_each(|(names, address)| _ = writeln!(hosts, "{address}{gap}{names}")),
         None => config.hosts.iter().for_each(|(name, address)| _ = writeln!(hosts, "{address} {name}")),
     }
     hosts
@@ -47,6 +55,20 @@ fn generated_files(config: &Config) -> [(&'static str, String); 3] {
 }
 
 impl Sandbox {
+    /// The entries of `/etc` that are mount points under Docker.
+    pub(in crate::linux) const ETC_MOUNTS: [&str; 3] = ["hosts", "hostname", "resolv.conf"];
+
+    /// Returns whether a file is a generated one that Docker would mount.
+    /// Such a file belongs to root, and cannot be replaced.
+    pub(in crate::linux) fn is_etc_mount(&self, config: &Config, file: Key) -> bool {
+        if config.network.bridge.is_none() || config.container.image.is_none() {
+            return false;
+        }
+        let Ok(etc) = self.resolve("/etc") else { return false };
+        let is_meant = |name| fs::symlink_metadata(self.host_path(&etc).join(name)).is_ok_and(|one| key(&one) == file);
+        Sandbox::ETC_MOUNTS.into_iter().any(is_meant) && self.handle("/").is_ok_and(|root| root.device == file.0)
+    }
+
     /// Undoes a container's changes to the generated files.
     pub(in crate::linux) fn renew_etc(&self, config: &Config) {
         for (path, content) in generated_files(config) {

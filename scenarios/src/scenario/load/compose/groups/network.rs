@@ -5,7 +5,22 @@ use shaketable_sim::param::{Raw, RawKind};
 
 use super::{group_name, list, table, text, verbatim};
 
-pub(super) fn keys(Service { name, container_name, network, .. }: &Service) -> [(&'static str, Option<Raw>); 9] {
+fn ipam(Service { name, network, .. }: &Service) -> Option<Raw> {
+    let declared = network.subnet.as_ref();
+    let keys = [
+        ("subnet", declared.map(|ipam| verbatim(&ipam.subnet))),
+        ("ip-range", declared.and_then(|ipam| ipam.range.as_ref()).map(verbatim)),
+        ("gateway", declared.and_then(|ipam| ipam.gateway.as_ref()).map(verbatim)),
+        ("reserved", declared.and_then(|ipam| list(ipam.reserved.iter().map(verbatim)))),
+        ("ipv6", network.has_ipv6.then(|| Raw { at: name.at.clone(), kind: RawKind::Flag(true) })),
+    ];
+    let ipam = table(name, keys.into_iter().filter_map(|(key, value)| Some((key, value?))));
+    (!ipam.entries().is_empty()).then_some(ipam)
+}
+
+pub(super) fn keys(service: &Service) -> [(&'static str, Option<Raw>); 11] {
+    let Service { name, container_name, hostname, replicas, network, .. } = service;
+    let has_replicas = replicas.as_ref().is_some_and(|count| count.value > 1);
     let texts = |values: &[Spanned]| list(values.iter().map(verbatim));
     let empty = || Raw { at: name.at.clone(), kind: RawKind::List(Vec::new()) };
     let networks = network.networks.iter().map(|(name, aliases)| (name.as_str(), texts(aliases).unwrap_or_else(empty)));
@@ -22,5 +37,7 @@ pub(super) fn keys(Service { name, container_name, network, .. }: &Service) -> [
         ("dns-search", texts(&network.dns_search)),
         ("dns-options", texts(&network.dns_options)),
         ("domainname", network.domain.as_ref().map(verbatim)),
+        ("hostname", hostname.as_ref().filter(|_| has_replicas).map(verbatim)),
+        ("ipam", ipam(service)),
     ]
 }
