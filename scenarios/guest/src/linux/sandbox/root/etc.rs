@@ -9,7 +9,7 @@ use nix::unistd::symlinkat;
 
 use super::{HOST_ETC, sorted_entries};
 use crate::linux::sandbox::Sandbox;
-use crate::linux::state::files::key;
+use crate::linux::tracing::identity::Identity;
 use crate::model::metadata::Key;
 use crate::model::network::NAME_SERVER;
 use crate::{Config, DATA};
@@ -65,7 +65,7 @@ impl Sandbox {
             return false;
         }
         let Ok(etc) = self.resolve("/etc") else { return false };
-        let is_meant = |name| fs::symlink_metadata(self.host_path(&etc).join(name)).is_ok_and(|one| key(&one) == file);
+        let is_meant = |name| fs::symlink_metadata(self.host_path(&etc).join(name)).is_ok_and(|one| one.key() == file);
         Sandbox::ETC_MOUNTS.into_iter().any(is_meant) && self.handle("/").is_ok_and(|root| root.device == file.0)
     }
 
