@@ -24,8 +24,8 @@ test: ## Run the first tier of tests, and the doctests.
 acceptance: ## Run the second tier of tests with the release build. Example: ONLY=programs::suites
 	cargo test --release --workspace --test 'acceptance*' --no-fail-fast -- --include-ignored $(ONLY)
 
-doc: ## Build the API documentation, with private items.
-	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --quiet
+doc: ## Build the API documentation, with private items and the protocols' overviews.
+	RUSTDOCFLAGS="-D warnings --cfg internal_docs" cargo doc --workspace --no-deps --document-private-items --quiet
 
 api: ## Compare the public API with every release. Needs Rust 1.95 and Python 3.11.
 	.ci/api

@@ -3,8 +3,8 @@
 //! A protocol is a folder here and one line each in [`all`] and [`CATALOGUE`]. Its planted bugs are
 //! listed in its own folder.
 //!
-//! The protocols' modules are implementation details, and are hidden from this documentation. Their
-//! released items remain available.
+//! The protocols' modules are implementation details, which only `make doc` shows. Each opens with an
+//! overview of its algorithm. Their released items remain available.
 
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::node::Milestone;
@@ -18,40 +18,40 @@ use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::trace::Sink;
 use shaketable_sim::world::Continuation;
 
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod commitment;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod dynamo;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod files;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod host;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod paxos;
 mod pipelines;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod queue;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod quorum_store;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod raft;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod registry;
 mod renamed;
 mod run;
 #[cfg(test)]
 #[path = "../../sim/tests/scale.rs"]
 mod scale;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod shards;
 mod shared;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod synod;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod tamper;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod transactions;
-#[doc(hidden)]
+#[cfg_attr(not(internal_docs), doc(hidden))]
 pub mod zab;
 
 #[doc(hidden)]

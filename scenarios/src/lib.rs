@@ -1,11 +1,81 @@
-//! Shaketable as a library: the whole program, for protocols of your own.
+//! Deterministic simulation testing for distributed protocols that you write in Rust.
 //!
-//! A protocol is a type of [`Node`]s. A [`Protocol`] says how scenario files name and configure
-//! them. A [`Program`] gives it every command: `run`, `replay`, `shrink`, `hunt` and the others.
-//! The shipped program is built the same way: its protocols are registered like yours
-//! ([`shipped`](fn@shipped)).
+//! Implement [`Node`] for your server, describe it with a [`Protocol`], and add that to a
+//! [`Program`]. Shaketable then supplies the network, disks, clocks and clients, injects faults, and
+//! checks the clients' history. Every failure replays exactly from its seed.
 //!
-//! `docs/guides/your-protocol.md` explains all of it, step by step.
+//! # Example
+//!
+//! This server logs each operation on its registers. Its planted bug responds before the log is
+//! durable, so a crash loses an acknowledged write:
+//!
+//! ```standalone_crate
+//! use shaketable::spec::register::{Op, Register};
+//! use shaketable::{Ctx, NoInvariants, NoMessage, Node, Objects, Program, Protocol, Recovered, RequestId};
+//!
+//! #[derive(Clone)]
+//! struct Server {
+//!     registers: Objects<Register>,
+//!     syncs: bool,
+//! }
+//!
+//! impl Node for Server {
+//!     type Config = bool;
+//!     type Msg = NoMessage;
+//!     type Timer = ();
+//!     type Record = Op;
+//!     type Service = Register;
+//!     type Invariants = NoInvariants;
+//!
+//!     fn boot(syncs: &bool, disk: Recovered<Op>, _: &mut Ctx<'_, Self>) -> Self {
+//!         let mut registers = Objects::default();
+//!         for op in disk.intact() {
+//!             registers.apply(&op);
+//!         }
+//!         Server { registers, syncs: *syncs }
+//!     }
+//!
+//!     fn on_request(&mut self, id: RequestId, op: Op, ctx: &mut Ctx<'_, Self>) {
+//!         let result = self.registers.apply(&op);
+//!         ctx.write(op);
+//!         if self.syncs {
+//!             ctx.after_sync(|ctx| ctx.reply(id, result));
+//!         } else {
+//!             ctx.reply(id, result);
+//!         }
+//!     }
+//! }
+//!
+//! const CORRECT: &str = r#"
+//!     protocol = "store"
+//!     nodes    = 1
+//!     seeds    = "0..5"
+//!     clients  = { timeout = "200ms", give-up = "200ms" }   # no retries
+//!     fault    = [{ crash = { node = "n1", at = "1s", for = "100ms", disk = "lose-unsynced", max-down = "any" } }]
+//! "#;
+//!
+//! const BROKEN: &str = r#"
+//!     protocol = "store/skips-sync"
+//!     nodes    = 1
+//!     clients  = { timeout = "200ms", give-up = "200ms" }
+//!     fault    = [{ crash = { node = "n1", at = "1s", for = "100ms", disk = "lose-unsynced", max-down = "any" } }]
+//!     expect   = { verdict = { violation = "linearizability", within-seeds = 5 } }
+//! "#;
+//!
+//! fn main() -> std::process::ExitCode {
+//!     let store = Protocol::<Server>::new("store", "registers on one server", |_| true)
+//!         .bug("skips-sync", "responds before a write is durable", "linearizability", |syncs| *syncs = false);
+//!     let scenarios = &[("scenarios/correct.toml", CORRECT), ("scenarios/broken.toml", BROKEN)];
+//!     Program::new().protocol(store).carrying(scenarios).test()
+//! }
+//! ```
+//!
+//! [`Program::test`] runs each scenario as a test. [`Program::main`] instead provides every command,
+//! such as `run`, `replay`, `shrink` and `hunt`. Scenarios are usually files in `scenarios/`.
+//!
+//! `shaketable new NAME` creates a crate with a replicated protocol, which
+//! `docs/guides/your-protocol.md` explains. The built-in program is made in the same way
+//! ([`shipped`](fn@shipped)). The sections below have further rules.
 //!
 //! # Declarations for hunts
 //!

@@ -44,10 +44,19 @@ pub(crate) use {
     spec::template::{escape, is_name, unescape},
     spec::text::printable,
     startup::{boot, rehearsal::Problem},
+    workload::maelstrom::{properties as maelstrom_properties, workloads as maelstrom_workloads},
     workload::{maelstrom, workloads},
 };
 
 #[cfg(not(feature = "programs"))]
 pub(crate) fn workloads() -> Vec<keys::WorkloadEntry> {
+    Vec::new()
+}
+
+#[cfg(not(feature = "programs"))]
+pub(crate) use workloads as maelstrom_workloads;
+
+#[cfg(not(feature = "programs"))]
+pub(crate) fn maelstrom_properties() -> Vec<crate::Property> {
     Vec::new()
 }

@@ -1,32 +1,7 @@
 //! Writes the trace of a run: one JSON object per line, a header first and a footer last.
 //!
-//! The header has:
-//!
-//! - `trace`: the version of this format, 1
-//! - `tool`, `scenario`, `protocol` and `seed`
-//! - `strategy`, unless it is `file`
-//! - `text`: the digest of the scenario file
-//! - `unchecked`: the properties that the scenario does not check
-//! - `checks`: all properties, with `name`, `stage`, and in `skipped` why one is not checked
-//! - `node-kinds`, if the protocol declares any: the nodes of each kind
-//! - `node-names`, if there are services: the names that the trace uses for `n1`, `n2` and so on
-//!
-//! The footer has:
-//!
-//! - `verdict`, `digest`, `events` and `end`
-//! - `checks`, if programs have reported properties: their results, as in the JSON of a sweep
-//! - `minimal-faults`, if experiments have shown that the violation needs each fault
-//! - `advice`, if the violation of programs needs a clock fault
-//! - `availability`, if the run has clients: `reads`, `writes`, `latency`, `waits`, `dropped` and
-//!   `longest-outage`
-//! - `recovery-unobserved`, if the run has passed although no client observed a timely recovery
-//! - `ineffective-faults`, for programs: the `number` of each fault that had no effect
-//! - `history`, if the violation is about operations of clients. Its `story` names these
-//!   operations. If the history is not linearizable, `culprit` is the operation whose result the
-//!   others exclude, and `order` is an order of operations on the same object that explains all
-//!   earlier results. `expected` lists results that the culprit could have returned.
-//!
-//! The lines between are those of the simulator.
+//! The lines between are those of the simulator. `scenario/describe/texts/trace.txt` describes every
+//! field.
 
 use std::io::{self, BufWriter, Write};
 use std::path::Path;

@@ -1,13 +1,14 @@
 //! Generates `docs/reference/generated` from the declarations behind `--help` and `explain`, and
 //! tests that the committed pages are current.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::{env, fs};
 
 use clap::{Arg, Command, CommandFactory};
 
 use super::{Cli, EXIT_CODES};
-use crate::scenario::describe::markdown::{self, escape};
+use crate::scenario::describe::markdown::{self, Examples, Pages, escape, sentence};
 use crate::scenario::tables::Tables;
 
 /// The name and title of each page.
@@ -18,8 +19,10 @@ const PAGES: &[(&str, &str)] = &[
     ("protocols", "Protocols and their settings"),
     ("workloads", "Workloads"),
     ("checks", "Checks, levels and models"),
+    ("properties", "Properties"),
     ("results", "Results"),
     ("reports", "Contents of reports"),
+    ("trace", "Trace format"),
     ("limits", "Limits"),
     ("search", "The search for bugs in protocols"),
     ("program-keys", "Scenario keys for programs"),
@@ -33,57 +36,142 @@ const PAGES: &[(&str, &str)] = &[
 /// The supervisor's crate generates this page.
 const SYSTEM_CALLS: &str = "system-calls";
 
-fn option(option: &Arg) -> String {
+/// Returns the short and the long form of an option.
+fn forms(option: &Arg) -> String {
     let short = option.get_short().map(|short| format!("`-{short}`, ")).unwrap_or_default();
+    format!("{short}`{option}`")
+}
+
+/// Returns the help of an option, with its default and its values.
+fn description(option: &Arg) -> String {
     let help = option.get_long_help().or(option.get_help()).map(ToString::to_string).unwrap_or_default();
-    let mut text = format!("- {short}`{option}`: {}", escape(&help).replace("\n\n", "\n\n  "));
+    let (first, rest) = help.split_at(help.find("\n\n").unwrap_or(help.len()));
+    let mut text = sentence(first);
     let takes_values = option.get_action().takes_values();
     for default in option.get_default_values().iter().filter(|_| takes_values) {
-        text += &format!(" (default: `{}`)", default.display());
+        text += &format!(" Default: `{}`.", default.display());
     }
-    text.extend(option.get_env().map(|name| format!(" (variable: `{}`)", name.display())));
-    for value in option.get_possible_values().iter().filter(|value| takes_values && !value.is_hide_set()) {
-        text += &format!("\n  - `{}`", value.get_name());
+    text.extend(option.get_env().map(|name| format!(" Variable: `{}`.", name.display())));
+    let mut values = option.get_possible_values();
+    values.retain(|value| takes_values && !value.is_hide_set());
+    if !values.is_empty() && values.iter().all(|value| value.get_help().is_none()) {
+        let names = Vec::from_iter(values.drain(..).map(|value| format!("`{}`", value.get_name())));
+        text += &format!(" Values: {}.", names.join(", "));
+    }
+    text += &escape(rest);
+    text += if values.is_empty() { "" } else { "\n" };
+    for value in values {
+        text += &format!("\n- `{}`", value.get_name());
         text.extend(value.get_help().map(|help| format!(": {}", escape(&help.to_string()))));
-    }
-    text + "\n"
-}
-
-fn options(command: &Command, are_global: bool) -> String {
-    let is_shown = |it: &&Arg| !it.is_hide_set() && it.get_id() != "help" && it.is_global_set() == are_global;
-    command.get_arguments().filter(is_shown).map(option).collect()
-}
-
-fn subcommands(parent: &Command, prefix: &str) -> String {
-    let mut text = String::new();
-    for command in parent.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help") {
-        let name = format!("{prefix}{}", command.get_name());
-        let about = escape(&command.get_long_about().or(command.get_about()).expect("a description").to_string());
-        let usage = command.clone().render_usage();
-        text += &format!("\n## `{name}`\n\n{about}\n\n```text\n{usage}\n```\n\n{}", options(command, false));
-        text.extend(command.get_after_help().map(|help| format!("\n```text\n{help}\n```\n")));
-        text += &subcommands(command, &format!("{name} "));
     }
     text
 }
 
-fn commands() -> String {
-    let mut command = Cli::command();
-    command.build();
-    let (global, all) = (options(&command, true), subcommands(&command, ""));
-    format!("\n```text\n{EXIT_CODES}\n```\n\n## Options of all commands\n\n{global}{all}")
+fn options(command: &Command, are_global: bool) -> impl Iterator<Item = &Arg> {
+    command
+        .get_arguments()
+        .filter(move |it| !it.is_hide_set() && it.get_id() != "help" && it.is_global_set() == are_global)
 }
 
-fn index() -> String {
-    let links = String::from_iter(PAGES.iter().map(|(name, title)| format!("- [{title}]({name}.md)\n")));
-    format!("\nThese pages have the same text as `shaketable COMMAND --help` and `shaketable explain NAME`.\n\n{links}")
+fn list_item(option: &Arg) -> String {
+    format!("- {}: {}", forms(option), description(option).replace('\n', "\n  ").replace("\n  \n", "\n\n"))
+}
+
+/// Writes an option. A list of values that an earlier one has too becomes a link.
+fn write_option(pages: &mut Pages, text: &str) {
+    let list = ["\n\n- ", "\n\n  - "].iter().find_map(|start| text.find(start));
+    let (help, values) = text.split_at(list.unwrap_or(text.len()));
+    let key = Vec::from_iter(values.split_whitespace()).join(" ");
+    match pages.once(&key) {
+        once if once == key => pages.paragraph(text),
+        link => pages.paragraph(&format!("{help} Values {link}.")),
+    }
+}
+
+/// Returns the visible commands below `parent`, each with its full name.
+fn subcommands<'a>(parent: &'a Command, prefix: &str) -> Vec<(String, &'a Command)> {
+    let mut all = Vec::new();
+    for command in parent.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help") {
+        let name = format!("{prefix}{}", command.get_name());
+        all.push((name.clone(), command));
+        all.extend(subcommands(command, &format!("{name} ")));
+    }
+    all
+}
+
+/// Writes the options that several commands have, and returns the link to each by its list item.
+fn write_shared_options(pages: &mut Pages, commands: &[(String, &Command)]) -> BTreeMap<String, String> {
+    pages.heading(2, "Shared options", "");
+    let all =
+        commands.iter().flat_map(|(name, command)| options(command, false).map(move |it| (name, it, list_item(it))));
+    let (all, mut links) = (Vec::from_iter(all), BTreeMap::new());
+    for (command, option, item) in &all {
+        let is_shared = all.iter().filter(|(.., other)| other == item).count() > 1;
+        if let (Some(long), true) = (option.get_long(), is_shared && !links.contains_key(item)) {
+            let target = pages.heading(3, &format!("`--{long}`"), command);
+            write_option(pages, &format!("{}: {}", forms(option), description(option)));
+            links.insert(item.clone(), format!("[`--{long}`]({target})"));
+        }
+    }
+    links
+}
+
+fn write_commands(pages: &mut Pages, examples: &Examples) {
+    let mut program = Cli::command();
+    program.build();
+    let commands = subcommands(&program, "");
+    // The shared options end the page, but the commands need their links first.
+    let mut scratch = Pages::default();
+    scratch.open("commands");
+    let shared = write_shared_options(&mut scratch, &commands);
+
+    pages.open("commands");
+    pages.paragraph(&format!("```text\n{EXIT_CODES}\n```"));
+    for (name, command) in &commands {
+        let target = pages.heading(2, &format!("`{name}`"), "");
+        pages.index_group(name, &target);
+        let about = command.get_long_about().or(command.get_about()).expect("a description");
+        pages.paragraph(&sentence(&about.to_string()));
+        pages.paragraph(&format!("```text\n{}\n```", (*command).clone().render_usage()));
+        if !command.has_subcommands() {
+            pages.paragraph(&format!("```sh\n{}\n```", examples.commands(name)));
+        }
+        let (common, own): (Vec<_>, Vec<_>) =
+            options(command, false).map(list_item).partition(|it| shared.contains_key(it));
+        own.iter().for_each(|item| write_option(pages, item));
+        if !common.is_empty() {
+            let links = Vec::from_iter(common.iter().map(|item| shared[item].as_str()));
+            pages.paragraph(&format!("Shared options: {}.", links.join(", ")));
+        }
+        command.get_after_help().into_iter().for_each(|help| pages.paragraph(&format!("```text\n{help}\n```")));
+    }
+    pages.heading(2, "Options of all commands", "");
+    options(&program, true).for_each(|option| pages.paragraph(&list_item(option)));
+    write_shared_options(pages, &commands);
+}
+
+/// Returns the first page, which links to every page, command, key, fault and property.
+fn index(pages: &Pages) -> String {
+    let mut text =
+        "\nThese pages have the same text as `shaketable COMMAND --help` and `shaketable explain NAME`.\n".to_owned();
+    let (indexed, others): (Vec<_>, Vec<_>) = PAGES.iter().partition(|(name, _)| !pages.index(name).is_empty());
+    for (name, title) in indexed {
+        text += &format!("\n## {title}\n\n[Overview]({name}.md)\n\n{}", pages.index(name));
+    }
+    text += "\n## Further pages\n\n";
+    text.extend(others.iter().map(|(name, title)| format!("- [{title}]({name}.md)\n")));
+    text
 }
 
 #[test]
 fn the_reference_pages_are_current() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/generated");
-    let mut pages = markdown::pages(&Tables::shipped());
-    pages.extend([("commands", commands()), ("README", index())]);
+    let (mut written, examples) = (Pages::default(), Examples::read());
+    markdown::write(&mut written, &Tables::shipped(), &examples);
+    write_commands(&mut written, &examples);
+    examples.assert_complete();
+    let mut pages = written.finish();
+    pages.push(("README", index(&written)));
     for (name, body) in &pages {
         let mut titles = PAGES.iter().chain(&[("README", "Generated reference")]);
         let (_, title) = titles.find(|(page, _)| page == name).expect("the page has a title");

@@ -2,6 +2,7 @@
 
 use shaketable_histories::models::{self, Model};
 use shaketable_reports::command;
+use shaketable_sim::check::leaders::ELECTION_SAFETY;
 use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
 use shaketable_sim::faults::{FaultType, SCHEDULE, target};
 use shaketable_sim::param::{Param, Shape};
@@ -36,13 +37,40 @@ pub(super) enum Summary {
     Key(&'static Param),
 }
 
+#[cfg_attr(not(test), expect(dead_code, reason = "a test generates the reference"))]
 pub(super) enum Block {
     Paragraph(String),
-    /// A title, and names with their descriptions.
-    Names(String, Vec<(&'static str, String)>),
-    /// A title, and the keys of a table.
-    Keys(String, &'static [Param]),
+    /// A paragraph that names the keys which all meanings of this kind have.
+    CommonKeys(String),
+    /// Names with their descriptions.
+    Names {
+        title: String,
+        rows: Vec<(&'static str, String)>,
+        listing: Listing,
+    },
+    /// The keys of the table with the dotted name `path`, in which capitals stand for any name.
+    Keys {
+        title: String,
+        path: String,
+        keys: &'static [Param],
+    },
 }
+
+/// How the generated reference shows a list of names. `explain` always describes them.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(test), expect(dead_code, reason = "a test generates the reference"))]
+pub(super) enum Listing {
+    Full,
+    NamesOnly,
+    Omitted,
+    /// As links to the entries on `page` whose headings are `prefix` and the name.
+    Links {
+        page: &'static str,
+        prefix: &'static str,
+    },
+}
+
+const PROPERTIES: Listing = Listing::Links { page: "properties", prefix: "invariant/" };
 
 impl Meaning {
     pub(super) fn has_name(&self, name: &str) -> bool {
@@ -58,35 +86,40 @@ impl Meaning {
         if items.is_empty() { self } else { self.paragraph(format!("{label}: {}", items.join(", "))) }
     }
 
-    fn list(&mut self, title: &str, rows: &mut dyn Iterator<Item = (&'static str, &str)>) -> &mut Meaning {
+    fn list(
+        &mut self,
+        title: &str,
+        listing: Listing,
+        rows: &mut dyn Iterator<Item = (&'static str, &str)>,
+    ) -> &mut Meaning {
         let rows = Vec::from_iter(rows.map(|(name, doc)| (name, doc.to_owned())));
         if !rows.is_empty() {
-            self.blocks.push(Block::Names(title.to_owned(), rows));
+            self.blocks.push(Block::Names { title: title.to_owned(), rows, listing });
         }
         self
     }
 
-    fn keys(&mut self, title: &str, params: &'static [Param]) -> &mut Meaning {
-        if !params.is_empty() {
-            self.blocks.push(Block::Keys(title.to_owned(), params));
+    fn keys(&mut self, title: &str, path: &str, keys: &'static [Param]) -> &mut Meaning {
+        if !keys.is_empty() {
+            self.blocks.push(Block::Keys { title: title.to_owned(), path: path.to_owned(), keys });
         }
         self
     }
 }
 
-/// The tables of scenarios of programs, each with its description.
-pub(super) const PROGRAM_TABLES: [(&str, &[Param]); 11] = [
-    ("`[program]`", keys::PARAMS),
-    ("`[program.maelstrom]`", keys::MAELSTROM_KEYS),
-    ("`[program.groups.NAME]`", keys::GROUP),
-    ("a group's `healthcheck`", keys::HEALTHCHECK),
-    ("a mounted file that is a table", keys::MOUNTED_FILE),
-    ("`[program.test]`", keys::TEST),
-    ("`[program.operations]`, beside the operations", operations::SETTINGS),
-    ("a step of an operation", operations::STEP),
-    ("a condition that is a table", operations::CONDITION),
-    ("a list, `NAME = { each = … }`", keys::LIST),
-    ("`[clients]`", keys::PROGRAM_CLIENTS),
+/// The tables of scenarios of programs, each with its description and its path.
+pub(super) const PROGRAM_TABLES: [(&str, &str, &[Param]); 11] = [
+    ("`[program]`", "program", keys::PARAMS),
+    ("`[program.maelstrom]`", "program.maelstrom", keys::MAELSTROM_KEYS),
+    ("`[program.groups.NAME]`", "program.groups.NAME", keys::GROUP),
+    ("a group's `healthcheck`", "program.groups.NAME.healthcheck", keys::HEALTHCHECK),
+    ("a mounted file that is a table", "program.groups.NAME.mounted-files.PATH", keys::MOUNTED_FILE),
+    ("`[program.test]`", "program.test", keys::TEST),
+    ("`[program.operations]`, beside the operations", "program.operations", operations::SETTINGS),
+    ("a step of an operation", "program.operations.NAME", operations::STEP),
+    ("a condition that is a table", "program.operations.NAME.CONDITION", operations::CONDITION),
+    ("a list, `NAME = { each = … }`", "program.NAME", keys::LIST),
+    ("`[clients]`", "clients", keys::PROGRAM_CLIENTS),
 ];
 
 /// The keys of `[program]` that most scenarios need.
@@ -124,8 +157,8 @@ impl Catalog {
         })
     }
 
-    fn add_property(&mut self, page: Option<&'static str>, name: &str, owner: &str, doc: &'static str) {
-        self.add(page, &[name, &format!("invariant/{name}")], &format!("a property of {owner}"), doc);
+    fn add_property(&mut self, name: &str, owner: &str, doc: &'static str) {
+        self.add(Some("properties"), &[name, &format!("invariant/{name}")], &format!("a property of {owner}"), doc);
     }
 
     fn add_protocol(&mut self, protocol: &ProtocolType, tables: &Tables) {
@@ -142,11 +175,15 @@ impl Catalog {
             .enumeration("Message types", protocol.messages.iter().map(|kind| (*kind).to_owned()).collect())
             .enumeration("Modes that hunts sample", protocol.hunt.modes.iter().map(|it| it.name.to_owned()).collect())
             .enumeration("Defaults of `[check]`", defaults.collect())
-            .keys(&format!("Keys of `[{name}]`"), protocol.params)
-            .list("Properties", &mut protocol.properties.iter().map(|it| (it.name, it.doc)))
-            .list("Coverage points (milestones)", &mut protocol.milestones.iter().map(|it| (it.name, it.doc)))
-            .list("Protocol-specific targets", &mut targets.clone())
-            .list("Planted bugs", &mut protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
+            .keys(&format!("Keys of `[{name}]`"), name, protocol.params)
+            .list("Properties", PROPERTIES, &mut protocol.properties.iter().map(|it| (it.name, it.doc)))
+            .list(
+                "Coverage points (milestones)",
+                Listing::NamesOnly,
+                &mut protocol.milestones.iter().map(|it| (it.name, it.doc)),
+            )
+            .list("Protocol-specific targets", Listing::Full, &mut targets.clone())
+            .list("Planted bugs", Listing::Omitted, &mut protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
 
         for bug in &protocol.bugs {
             let full = format!("{name}/{}", bug.name);
@@ -171,7 +208,7 @@ impl Catalog {
             };
             let owners: Vec<&str> = tables.protocols.iter().filter(has_it).map(|owner| owner.name).collect();
             if owners.first() == Some(&name) {
-                self.add_property(None, property.name, &owners.join(", "), property.doc);
+                self.add_property(property.name, &owners.join(", "), property.doc);
             }
         }
     }
@@ -181,8 +218,8 @@ impl Catalog {
                    table specifies the targets, the parameters and the schedule, with `at`, `every`, `when`, `after` or \
                    `on-message`.";
         self.add(Some("faults"), &["fault"], "a fault to inject, under `[[fault]]`", doc)
-            .keys("Keys of every fault", SCHEDULE)
-            .list("Targets", &mut target::WORDS.iter().copied());
+            .keys("Keys of every fault", "fault.TYPE", SCHEDULE)
+            .list("Targets", Listing::Full, &mut target::WORDS.iter().copied());
         for (word, doc) in target::WORDS {
             self.add(None, &[word, word.split('(').next().unwrap_or(word)], "a fault target", doc);
         }
@@ -195,21 +232,27 @@ impl Catalog {
         }
         let applies = |key: &&Param| !(fault.instantaneous && ["for", "permanent"].contains(&key.name));
         let schedule = Vec::from_iter(SCHEDULE.iter().filter(applies).map(|key| format!("`{}`", key.name))).join(", ");
-        meaning.keys("Keys", fault.params);
-        meaning.paragraph(format!("Scheduling keys: {schedule}; see `{}`.", command("explain fault")));
+        meaning.keys("Keys", &format!("fault.{}", fault.name), fault.params);
+        let common = format!("Scheduling keys: {schedule}; see `{}`.", command("explain fault"));
+        meaning.blocks.push(Block::CommonKeys(common));
     }
 
     fn add_program(&mut self) {
         let meaning = self.add(Some("program-keys"), &[PROGRAM], "a protocol", keys::DOC);
         let common = COMMON_KEYS.iter().filter_map(|name| keys::PARAMS.iter().find(|key| key.name == *name));
-        meaning.list("The keys that most scenarios need", &mut common.map(|key| (key.name, key.doc)));
-        for (table, params) in PROGRAM_TABLES {
-            meaning.keys(&format!("Keys of {table}"), params);
+        let listing = Listing::Links { page: "program-keys", prefix: "program." };
+        meaning.list("The keys that most scenarios need", listing, &mut common.map(|key| (key.name, key.doc)));
+        for (table, path, params) in PROGRAM_TABLES {
+            meaning.keys(&format!("Keys of {table}"), path, params);
         }
         for (name, doc) in
             [(keys::NO_UNPLANNED_EXIT, keys::NO_UNPLANNED_EXIT_DOC), keys::READY_AFTER_HEAL, keys::VALID_RESULTS]
         {
-            self.add_property(Some("checks"), name, "programs", doc);
+            self.add_property(name, "programs", doc);
+        }
+        // Programs with `consensus` have it too.
+        if !self.0.iter().any(|known| known.has_name(ELECTION_SAFETY.name)) {
+            self.add_property(ELECTION_SAFETY.name, "programs", ELECTION_SAFETY.doc);
         }
     }
 
@@ -217,17 +260,27 @@ impl Catalog {
         let common = Vec::from_iter(CLIENTS.iter().map(|key| format!("`{}`", key.name))).join(", ");
         for workload in tables.workloads {
             self.add(Some("workloads"), &[workload.name], "a workload", workload.doc)
-                .keys("Keys of `[clients]`", workload.params)
-                .paragraph(format!("Keys common to all workloads: {common}."));
+                .keys("Keys of `[clients]`", "clients", workload.params)
+                .blocks
+                .push(Block::CommonKeys(format!("Keys common to all workloads: {common}.")));
         }
-        for WorkloadEntry { name, doc, params, properties } in programs::workloads() {
-            self.add(Some("workloads"), &[name], "a workload of programs", doc)
-                .keys("Keys of `[clients]`", params)
-                .list("Properties", &mut properties.iter().map(|it| (it.name, it.doc)));
-            for property in properties {
-                self.add_property(None, property.name, &format!("the workload `{name}`"), property.doc);
+        for workload in programs::workloads() {
+            self.add_program_workload(workload, "a workload of programs");
+            for property in workload.properties {
+                self.add_property(property.name, &format!("the workload `{}`", workload.name), property.doc);
             }
         }
+        for workload in programs::maelstrom_workloads() {
+            self.add_program_workload(workload, "a workload of Maelstrom nodes");
+        }
+        for property in programs::maelstrom_properties() {
+            self.add_property(property.name, "Maelstrom nodes", property.doc);
+        }
+    }
+
+    fn add_program_workload(&mut self, WorkloadEntry { name, doc, params, properties }: WorkloadEntry, kind: &str) {
+        let meaning = self.add(Some("workloads"), &[name], kind, doc).keys("Keys of `[clients]`", "clients", params);
+        meaning.list("Properties", PROPERTIES, &mut properties.iter().map(|it| (it.name, it.doc)));
     }
 
     fn add_checks(&mut self) {
@@ -241,20 +294,23 @@ impl Catalog {
         }
         for model in models::all() {
             let verbs = Vec::from_iter(model.verbs.iter().map(|verb| (verb.name, verb.told())));
-            self.add(Some("checks"), &[model.name], &format!("a model for `{}`", command("check")), model.doc)
-                .list("Operations", &mut verbs.iter().map(|(name, doc)| (*name, doc.as_str())));
+            self.add(Some("checks"), &[model.name], &format!("a model for `{}`", command("check")), model.doc).list(
+                "Operations",
+                Listing::Full,
+                &mut verbs.iter().map(|(name, doc)| (*name, doc.as_str())),
+            );
         }
     }
 
     fn add_tables(&mut self) {
         let doc = "A scenario is a TOML file. These keys precede its first table.";
-        self.add(Some("keys"), &["scenario"], "the top level of a file", doc).keys("Keys", TOP);
+        self.add(Some("keys"), &["scenario"], "the top level of a file", doc).keys("Keys", "", TOP);
         for section in SECTIONS {
             let kind = format!("the table `[{}]`", section.name);
-            self.add(Some("keys"), &[section.name], &kind, section.doc).keys("Keys", section.params);
+            self.add(Some("keys"), &[section.name], &kind, section.doc).keys("Keys", section.name, section.params);
         }
         for (name, doc) in Coverage::NAMES.iter() {
-            self.add(Some("checks"), &[name], "a coverage counter for `[expect] reach`", doc);
+            self.add(None, &[name], "a coverage counter for `[expect] reach`", doc);
         }
     }
 
@@ -267,7 +323,7 @@ impl Catalog {
         for protocol in tables.protocols {
             self.add_table(&format!("a key of `[{}]`", protocol.name), protocol.params);
         }
-        for (table, params) in PROGRAM_TABLES {
+        for (table, _, params) in PROGRAM_TABLES {
             self.add_table(&format!("a key of {table}, for programs"), params);
         }
         for workload in tables.workloads {

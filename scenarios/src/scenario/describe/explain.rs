@@ -73,19 +73,19 @@ fn write_meaning(page: &mut Page, meaning: &Meaning) {
     }
     let mut continues_paragraph = meaning.details.is_empty();
     for block in &meaning.blocks {
-        let is_paragraph = matches!(block, Block::Paragraph(_));
+        let is_paragraph = matches!(block, Block::Paragraph(_) | Block::CommonKeys(_));
         if !(is_paragraph && continues_paragraph) {
             page.gap();
         }
         continues_paragraph = is_paragraph;
         match block {
-            Block::Paragraph(text) => page.paragraph(2, text),
-            Block::Names(title, names) => {
+            Block::Paragraph(text) | Block::CommonKeys(text) => page.paragraph(2, text),
+            Block::Names { title, rows: names, .. } => {
                 page.line(&format!("{title}:"));
                 let column = column(names.iter().map(|(name, _)| *name));
                 names.iter().for_each(|(name, doc)| page.row(2, column, name, doc));
             }
-            Block::Keys(title, keys) => {
+            Block::Keys { title, keys, .. } => {
                 page.line(&format!("{title}:"));
                 rows(page, 2, keys);
             }
@@ -119,7 +119,7 @@ fn choice(page: &mut Page, indent: usize, words: &[(&str, &str)], word: &str, do
 }
 
 /// Returns the form of a value and its default. An example is shown unless the default is one.
-pub(super) fn value_form(param: &Param) -> String {
+fn value_form(param: &Param) -> String {
     let default = param.default.value(&param.shape);
     let form = match param.shape {
         Shape::Choice(_) | Shape::ChoiceOrTable(..) | Shape::Text | Shape::Flag => param.shape.noun().to_owned(),
@@ -210,7 +210,7 @@ mod tests {
         let tables = Tables::shipped();
         let sections = SECTIONS.iter().map(|section| section.params);
         let faults = tables.all_faults().map(|kind| kind.params);
-        let programs = PROGRAM_TABLES.iter().map(|(_, params)| *params);
+        let programs = PROGRAM_TABLES.iter().map(|(.., params)| *params);
         let workloads = programs::workloads().into_iter().map(|workload| workload.params);
         let all = sections.chain(faults).chain(programs).chain(workloads).chain([TOP, SCHEDULE, WHEN, ON_MESSAGE]);
         let (mut pending, explain): (Vec<&Param>, _) = (all.flatten().collect(), explainer(&tables));

@@ -168,7 +168,8 @@ impl Lane {
         let undecided = self.patterns.results(scenario).filter(|(_, result)| *result == State::Undecided);
         if let names @ [_, ..] = &Vec::from_iter(undecided.map(|(name, _)| name))[..] {
             let shown = names[..names.len().min(SHOWN_FAILURES)].join("; ");
-            let reason = format!("inconclusive patterns ({shown}{})", if names.len() > SHOWN_FAILURES { "; …" } else { "" });
+            let reason =
+                format!("inconclusive patterns ({shown}{})", if names.len() > SHOWN_FAILURES { "; …" } else { "" });
             let remedy = "their runs had no verdict, or injected no fault, as when the target is a job that has ended";
             add(RemarkClass::Gap, "inconclusive-patterns", &reason, remedy);
         }

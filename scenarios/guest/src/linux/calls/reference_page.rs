@@ -24,15 +24,15 @@ specific to a call. A call that is not on this page fails with `ENOSYS`.
 | stub | the call returns 0 without checking its arguments, and has no effect |
 | refused | the call always fails, as without a kernel feature or a privilege. Programs usually have a fallback |
 
-A few flags and commands end the run as inconclusive. If the program has a fallback, add the call to `enosys` in
-[`[program]`](program-keys.md). It then fails with `ENOSYS` instead of ending the run.
+A few flags and commands end the run as inconclusive. If the program has a fallback, add the call to
+[`enosys` in `[program]`](program-keys.md#programenosys). It then fails with `ENOSYS` instead of ending the run.
 
 A call that is not *trapped* goes directly to the host's kernel. It takes no simulated time, lets no other thread run,
 and does not appear in the [exported system calls](../../guides/program-debugging.md).
 ";
 
-/// Returns the cells of a row that follow the names.
-fn cells(entry: &Entry) -> String {
+/// Returns the support of a call, with its limitation.
+fn support(entry: &Entry) -> String {
     let support = match entry.action {
         Action::Refused(errno) => format!("refused (`{:?}`)", nix::Error::from_raw(errno.0)),
         Action::Stub => "stub".to_owned(),
@@ -40,11 +40,11 @@ fn cells(entry: &Entry) -> String {
         _ => "full".to_owned(),
     };
     let trapped = match entry.action {
-        Action::Native => "no",
-        _ if entry.native_if.is_empty() => "yes",
-        _ => "some uses",
+        Action::Native => ", not trapped",
+        _ if entry.native_if.is_empty() => "",
+        _ => ", partly trapped",
     };
-    format!("{support} | {trapped} | {}", entry.limitation.unwrap_or_default())
+    format!("{support}{trapped}. {}", entry.limitation.unwrap_or_default()).trim_end().to_owned()
 }
 
 fn names(numbers: impl Iterator<Item = Sysno>) -> String {
@@ -55,9 +55,13 @@ fn render() -> String {
     let mut page =
         format!("# System calls\n\n<!-- Generated from the supervisor's table by: {RENEW} -->\n\n{INTRODUCTION}");
     for (heading, entries) in FAMILIES {
-        page += &format!("\n## {heading}\n\n| calls | support | trapped | limitation |\n|---|---|---|---|\n");
-        for row in entries.chunk_by(|one, other| cells(one) == cells(other)) {
-            page += &format!("| {} | {} |\n", names(row.iter().map(|entry| entry.number)), cells(&row[0]));
+        page += &format!("\n## {heading}\n\n");
+        for (index, first) in entries.iter().enumerate() {
+            let is_alike = |entry: &&Entry| support(entry) == support(first);
+            if !entries[..index].iter().any(|entry| is_alike(&entry)) {
+                let calls = names(entries.iter().filter(is_alike).map(|entry| entry.number));
+                page += &format!("- {calls}: {}\n", support(first));
+            }
         }
     }
     page

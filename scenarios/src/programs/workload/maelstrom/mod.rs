@@ -23,12 +23,14 @@ mod workloads;
 
 use std::sync::Arc;
 
+use shaketable_sim::check::invariant::Property;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::{ProtocolType, Setting};
 use shaketable_sim::run::Verdict;
 
 use super::agent::Agent;
 use super::descriptor;
+use crate::programs::keys::WorkloadEntry;
 use crate::programs::machine::config::Config;
 use crate::programs::machine::guest::Guest;
 use crate::programs::machine::io::Io;
@@ -48,6 +50,22 @@ fn agent(guest: Option<Guest>, me: NodeId, config: &Config, io: &mut Io<'_>) -> 
         }
         None => Box::new(client::Client::new(me.index() - config.nodes, cluster, config.client_timeout)),
     }
+}
+
+/// Returns the workloads that only Maelstrom nodes have.
+pub(crate) fn workloads() -> Vec<WorkloadEntry> {
+    let entry =
+        |it: Kind| WorkloadEntry { name: it.name(), doc: it.doc(), params: it.params(), properties: it.properties() };
+    Kind::ALL.map(entry).into()
+}
+
+/// Returns the properties that only Maelstrom nodes have.
+pub(crate) fn properties() -> Vec<Property> {
+    let mut all = Vec::from_iter(Kind::ALL.iter().flat_map(|kind| kind.properties()).copied());
+    all.push(availability::AVAILABILITY);
+    all.sort_by_key(|property| property.name);
+    all.dedup_by_key(|property| property.name);
+    all
 }
 
 /// Returns the simulator's name for a workload that Maelstrom calls differently.

@@ -22,9 +22,10 @@ use super::{availability, codec};
 use crate::programs::spec::maelstrom::Options;
 use crate::programs::workload::node::Codec;
 
-const READS: Param = Param::count("reads", 0..=100, 40, "how often a read is asked for, out of 100; the rest writes");
-const KEYS: Param = Param::count("keys", 1..=10_000, 3, "how many logs or registers there are");
-const STEPS: Param = Param::count("steps", 1..=20, 4, "how many reads and writes a transaction has, at most");
+const READS: Param =
+    Param::count("reads", 0..=100, 40, "the percentage of operations that are reads; the rest are writes");
+const KEYS: Param = Param::count("keys", 1..=10_000, 3, "the number of logs or registers");
+const STEPS: Param = Param::count("steps", 1..=20, 4, "the maximum number of reads and writes in a transaction");
 
 /// The number of logs in a final poll if keys are replaced, which leaves hundreds of short logs.
 const LOGS_PER_FINAL_POLL: usize = 16;

@@ -14,6 +14,8 @@
 const FILES: &[(Option<&str>, &str)] = &[
     (Some("results"), include_str!("results.txt")),
     (Some("results"), include_str!("../reported.txt")),
+    (Some("results"), include_str!("violations.txt")),
+    (Some("trace"), include_str!("trace.txt")),
     (Some("reports"), include_str!("reports.txt")),
     (Some("limits"), include_str!("limits.txt")),
     (Some("limits"), include_str!("program-limits.txt")),
@@ -25,6 +27,9 @@ const FILES: &[(Option<&str>, &str)] = &[
     (None, include_str!("details.txt")),
     (None, include_str!("program-details.txt")),
 ];
+
+/// The kind whose entries are on the page of properties, whichever file has them.
+const VIOLATION: &str = "a violation";
 
 pub(super) struct Entry {
     pub(super) page: Option<&'static str>,
@@ -46,6 +51,7 @@ pub(super) fn entries() -> Vec<Entry> {
             } else {
                 let (names, text) = line.split_once(": ").expect("an entry starts with its name");
                 let kind = kind.expect("an entry is in a section");
+                let page = if kind == VIOLATION { Some("properties") } else { page };
                 entries.push(Entry { page, kind, names: names.split(" | ").collect(), paragraphs: vec![text] });
             }
         }

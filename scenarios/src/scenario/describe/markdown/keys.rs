@@ -1,0 +1,159 @@
+//! The entries of keys. Of several tables with an equal key, the first describes it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use shaketable_sim::param::{DefaultValue, Param, Shape};
+
+use super::pages::{anchor, capitalized, escape, link, sentence};
+use super::{Writer, summary};
+use crate::scenario::describe::catalog::Meaning;
+
+/// The shapes whose syntax is described once, under "Value types".
+const VALUE_TYPES: [(&str, Shape); 10] = [
+    ("Duration", Shape::Span),
+    ("Durations", Shape::Spans),
+    ("Offset", Shape::Shift),
+    ("Offsets", Shape::Shifts),
+    ("Delay", Shape::Delay),
+    ("Percentage", Shape::Odds),
+    ("Names", Shape::Names),
+    ("Targets", Shape::Target),
+    ("Nodes", Shape::Nodes),
+    ("Groups", Shape::Groups),
+];
+
+/// The keys and tables that already have an entry.
+#[derive(Default)]
+pub(super) struct Described {
+    /// The target of each key, by its whole declaration.
+    keys: BTreeMap<String, String>,
+    /// The same for each list of keywords.
+    keywords: BTreeMap<&'static [(&'static str, &'static str)], String>,
+    /// The page and the path of each table.
+    tables: BTreeSet<(Option<&'static str>, String)>,
+}
+
+/// The position of a table in a scenario.
+#[derive(Clone)]
+struct Place<'a> {
+    /// Its dotted name. A part in capitals stands for any name.
+    path: String,
+    /// The workload or other entry that it belongs to.
+    owner: &'a Meaning,
+}
+
+impl Place<'_> {
+    fn path_of(&self, key: &Param) -> String {
+        if self.path.is_empty() { key.name.to_owned() } else { format!("{}.{}", self.path, key.name) }
+    }
+
+    /// Returns the workload that a scenario must select to have these keys.
+    fn workload(&self) -> Option<&str> {
+        (self.owner.page == Some("workloads")).then_some(&self.owner.names[0])
+    }
+}
+
+/// Returns the name of a key in its heading. The page on faults omits what all its keys begin with.
+fn title(path: &str) -> &str {
+    path.strip_prefix("fault.TYPE.").or(path.strip_prefix("fault.")).unwrap_or(path)
+}
+
+fn value_type(shape: Shape) -> String {
+    let range = |low, high| if high >= i64::MAX as u64 { format!("≥{low}") } else { format!("{low}–{high}") };
+    let is_same = |(_, other): &&(&str, Shape)| std::mem::discriminant(other) == std::mem::discriminant(&shape);
+    match (shape, VALUE_TYPES.iter().find(is_same)) {
+        (_, Some((name, _))) => format!("[{name}](keys.md#value-types)"),
+        (Shape::Count(low, high), _) => format!("Integer {}", range(low, high)),
+        (Shape::Counts(low, high), _) => format!("Integer or range {}", range(low, high)),
+        _ => capitalized(shape.noun().trim_start_matches("a ")),
+    }
+}
+
+impl Writer<'_> {
+    /// Writes a table of an entry, unless it is also a key of an earlier one.
+    pub(super) fn table(
+        &mut self,
+        level: usize,
+        owner: &Meaning,
+        (heading, path): (&str, &str),
+        keys: &'static [Param],
+    ) {
+        let place = Place { path: path.to_owned(), owner };
+        if owner.page == Some("program-keys") {
+            if self.described.tables.contains(&(owner.page, path.to_owned())) {
+                return;
+            }
+            let target = self.pages.heading(level, &escape(heading), "");
+            self.pages.index_group(path, &target);
+        }
+        self.keys(level + 1, &place, keys);
+    }
+
+    fn keys(&mut self, level: usize, place: &Place<'_>, keys: &'static [Param]) {
+        self.described.tables.insert((place.owner.page, place.path.clone()));
+        let target = |key: &Param| self.described.keys.get(&format!("{key:?}"));
+        let shared = Vec::from_iter(keys.iter().filter_map(|key| Some(link(key.name, target(key)?))));
+        let own = Vec::from_iter(keys.iter().filter(|key| target(key).is_none()));
+        if !shared.is_empty() {
+            self.pages.paragraph(&format!("Shared keys: {}.", shared.join(", ")));
+        }
+        own.into_iter().for_each(|key| self.key(level, place, key));
+    }
+
+    fn key(&mut self, level: usize, place: &Place<'_>, key: &'static Param) {
+        let path = place.path_of(key);
+        let target = self.pages.heading(level, &format!("`{}`", title(&path)), &place.owner.names[0]);
+        self.described.keys.insert(format!("{key:?}"), target.clone());
+        self.pages.index_entry(key.name, &target);
+        self.pages.link_mentions(format!("`{}` in `[{}]`", key.name, place.path), &target);
+
+        // Keys that differ only in their values share their description.
+        let named = format!("{} {}", key.name, key.doc);
+        let once = self.pages.once(&named);
+        self.pages.paragraph(&if once == named { sentence(key.doc) } else { format!("Described {once}.") });
+        let default = match (key.default, key.default.value(&key.shape)) {
+            (_, Some(value)) => format!(", default `{value}`"),
+            (DefaultValue::Required, None) => ", required".to_owned(),
+            (_, None) => String::new(),
+        };
+        let example = self.examples.value(&path, place.workload());
+        // Only a key with a fixed path has a form for `--set`.
+        let is_in_list = ["fault.", "expect.sequence."].iter().any(|list| path.starts_with(list));
+        let is_fixed = !is_in_list && !path.contains(char::is_uppercase);
+        let example = if is_fixed { format!("{path}={example}") } else { format!("{}={example}", key.name) };
+        self.pages.paragraph(&format!("{}{default}. Example: `{example}`", value_type(key.shape)));
+        if let Shape::Choice(words) | Shape::ChoiceOrTable(words, _) = key.shape {
+            self.keywords(words, &link(title(&path), &target));
+        }
+        self.details(key.name, key.doc).iter().for_each(|text| self.pages.paragraph(text));
+        if let Shape::Table(inner) | Shape::ChoiceOrTable(_, inner) = key.shape {
+            self.keys(level + 1, &Place { path, ..place.clone() }, inner);
+        }
+    }
+
+    /// Writes the values of a key. Those with an entry of their own, such as levels, are links.
+    fn keywords(&mut self, words: &'static [(&'static str, &'static str)], key: &str) {
+        if let Some(earlier) = self.described.keywords.get(words) {
+            return self.pages.paragraph(&format!("Values as for {earlier}."));
+        }
+        self.described.keywords.insert(words, key.to_owned());
+        let mut links = Vec::new();
+        for (word, doc) in words {
+            let entry = self.all.iter().find(|meaning| meaning.has_name(word) && summary(meaning) == *doc);
+            match entry.and_then(|meaning| meaning.page) {
+                Some(page) => links.push(link(word, &format!("{page}.md#{}", anchor(word)))),
+                None => self.item(&format!("\"{word}\""), doc),
+            }
+        }
+        if !links.is_empty() {
+            self.pages.paragraph(&format!("Values: {}.", links.join(", ")));
+        }
+    }
+
+    pub(super) fn value_types(&mut self) {
+        self.pages.heading(2, "Value types", "");
+        for (name, shape) in VALUE_TYPES {
+            self.pages.paragraph(&format!("- {name}: {}, such as {}.", shape.noun(), shape.example()));
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! Tests that the reference is complete, and that its examples work.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+use shaketable_reports::Side;
+use shaketable_sim::rng::Seed;
+
+use super::pages::capitalized;
+use super::*;
+use crate::execution::run_once::Subject;
+use crate::scenario::Scenario;
+use crate::scenario::describe::{explainer, texts};
+use crate::scenario::load::load;
+use crate::testing::fakes::Folder;
+use crate::trace::trace_writer::trace;
+
+fn rendered() -> Vec<(&'static str, String)> {
+    let mut pages = Pages::default();
+    write(&mut pages, &Tables::shipped(), &Examples::read());
+    pages.finish()
+}
+
+/// Returns the text of all pages without the markup of links.
+fn prose() -> String {
+    let all = String::from_iter(rendered().into_iter().map(|(_, text)| text));
+    let link = regex_lite::Regex::new(r"\[(`[^`]*`(?: in `[^`]*`)?)\]\([^)]*\)").unwrap();
+    link.replace_all(&all, "$1").into_owned()
+}
+
+/// Loads the scenarios of the examples, without executing their programs.
+fn scenarios() -> Vec<Scenario> {
+    let (folder, tables) = (Folder::new("examples"), Tables { needs_discovery: false, ..Tables::shipped() });
+    let files =
+        Vec::from_iter(Examples::read().files.into_iter().map(|(name, text)| (folder.write(&name, &text), text)));
+    #[cfg(unix)]
+    for (path, _) in files.iter().filter(|(_, text)| text.starts_with("#!")) {
+        fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    }
+    let (mut loaded, mut errors) = (Vec::new(), String::new());
+    for (path, text) in files.iter().filter(|(path, _)| path.extension().is_some_and(|end| end == "toml")) {
+        match load(path, text, &tables) {
+            Ok(scenario) => loaded.push(scenario),
+            Err(error) => errors += &format!("{error}\n"),
+        }
+    }
+    assert!(errors.is_empty(), "{errors}");
+    loaded
+}
+
+#[test]
+fn markup_is_escaped_only_outside_code_spans() {
+    assert_eq!(escape("a <b> *c* [d] `<e*>`"), r"a \<b> \*c\* \[d] `<e*>`");
+}
+
+#[test]
+fn a_mention_becomes_a_link_only_in_prose() {
+    let mut pages = Pages::default();
+    pages.open("one");
+    let target = pages.heading(2, "`a/b`", "");
+    pages.link_mentions("`a/b`".to_owned(), &target);
+    pages.paragraph("`a/b`, [`a/b`](c.md), `a`\n\n```\n`a/b`\n```");
+    assert_eq!(pages.finish()[0].1, "\n## `a/b`\n\n[`a/b`](#ab), [`a/b`](c.md), `a`\n\n```\n`a/b`\n```\n");
+}
+
+#[test]
+#[should_panic(expected = "network.absent")]
+fn a_key_without_an_example_is_reported() {
+    let examples = Examples::read();
+    examples.value("network.absent", None);
+    examples.assert_complete();
+}
+
+#[test]
+fn the_pages_omit_no_declaration_and_no_text() {
+    let (tables, prose) = (Tables::shipped(), prose());
+    let is_shown = |text: &str| memchr::memmem::find(prose.as_bytes(), text.as_bytes()).is_some();
+    let bugs = tables.protocols.iter().flat_map(|protocol| protocol.bugs.iter().map(|bug| bug.doc));
+    let milestones = tables.protocols.iter().flat_map(|it| it.milestones.iter().map(|it| (it.name, it.doc)));
+    let (named, mut omitted): (Vec<&str>, BTreeSet<&str>) = milestones.unzip();
+    omitted.extend(bugs);
+    let all = meanings(&tables);
+    omitted.extend(all.iter().filter(|meaning| is_only_named(meaning)).map(summary));
+    let declared = all.iter().map(summary);
+    let texts = declared.chain(texts::entries().into_iter().flat_map(|entry| entry.paragraphs)).chain(named);
+    let texts = texts.filter(|text| !omitted.contains(text));
+    let missing = Vec::from_iter(texts.filter(|text| !is_shown(&escape(text)) && !is_shown(&capitalized(text))));
+    assert!(missing.is_empty(), "check the kinds and names of {missing:#?}");
+}
+
+#[test]
+fn every_key_and_fault_has_a_heading_and_an_example() {
+    let (tables, prose) = (Tables::shipped(), prose());
+    let mut entries = BTreeSet::new();
+    for entry in prose.split("\n##") {
+        let (Some(title), mut paragraphs) = (entry.split('`').nth(1), entry.split("\n\n").skip(1)) else { continue };
+        let name = title.rsplit('.').next().unwrap();
+        let examples = [format!("Example: `{title}="), format!("Example: `{name}="), format!("[[fault]]\n{name} = {{")];
+        if examples.iter().any(|example| entry.contains(example)) {
+            entries.insert((name, paragraphs.next().unwrap().to_owned()));
+        }
+    }
+    let keys = meanings(&tables).into_iter().filter_map(|meaning| match meaning.summary {
+        Summary::Key(key) => Some((key.name, key.doc)),
+        Summary::Text(_) => None,
+    });
+    let declared = keys.chain(tables.all_faults().map(|fault| (fault.name, fault.doc)));
+    let missing = Vec::from_iter(declared.filter(|(name, doc)| !entries.contains(&(*name, sentence(doc)))));
+    assert!(missing.is_empty(), "{missing:#?}");
+}
+
+/// Each scenario of programs has a descriptor of its own, so only loading it reveals its properties.
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn the_examples_load_and_each_of_their_properties_has_an_entry() {
+    let (tables, prose, scenarios) = (Tables::shipped(), prose(), scenarios());
+    let explain = explainer(&tables);
+    for workload in crate::programs::workloads().into_iter().chain(crate::programs::maelstrom_workloads()) {
+        assert!(scenarios.iter().any(|it| it.workload.name == workload.name), "add an example of {}", workload.name);
+    }
+    let protocols = scenarios.iter().map(|scenario| scenario.protocol).chain(tables.protocols);
+    let invariants = protocols.flat_map(|it| &it.properties).map(|it| format!("invariant/{}", it.name));
+    let caught = tables.protocols.iter().flat_map(|it| &it.bugs).map(|bug| bug.caught_by.to_owned());
+    // A violation of linearizability is named after its operation.
+    let caught = caught.filter(|name| !name.starts_with("linearizability/") && name.contains('/'));
+    let caught = caught.map(|name| name.trim_end_matches("-realtime").trim_end_matches("-process").to_owned());
+    for name in invariants.chain(caught).collect::<BTreeSet<_>>() {
+        explain(&name).unwrap_or_else(|unknown| panic!("{unknown}"));
+        assert!(prose.contains(&format!("# `{name}`\n")), "{name} has no entry");
+    }
+}
+
+#[test]
+fn the_page_on_traces_names_every_field_and_kind_of_event() {
+    let (_, page) = rendered().into_iter().find(|(page, _)| *page == "trace").unwrap();
+    let (_, text) = Examples::read().files.into_iter().find(|(name, _)| name == "faults.toml").unwrap();
+    let failing = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/negative/directed/raft-local-reads.toml");
+    let mut names = BTreeSet::new();
+    for text in [text, fs::read_to_string(failing).unwrap()] {
+        let scenario =
+            load(Path::new("some.toml"), &text, &Tables::shipped()).unwrap_or_else(|error| panic!("{error}"));
+        trace(Subject { scenario: &scenario, side: Side::Own }, Seed(0), &mut |line| {
+            let line: Value = serde_json::from_str(line).unwrap();
+            let lists = ["effects", "data"].iter().filter_map(|list| line[list].as_array()).flatten();
+            let objects =
+                [&line, &line["now"], &line["history"], &line["verdict"]["violation"]].into_iter().chain(lists);
+            names.extend(objects.filter_map(Value::as_object).flat_map(|object| object.keys().cloned()));
+            names.extend(line["kind"].as_str().map(str::to_owned));
+        });
+    }
+    assert!(["heal", "dropped", "culprit"].iter().all(|name| names.contains(*name)), "{names:?}");
+    names.retain(|name| !page.contains(&format!("`{name}`")));
+    assert!(names.is_empty(), "describe {names:?} in texts/trace.txt");
+}
