@@ -121,7 +121,8 @@ impl Writer<'_> {
         let is_in_list = ["fault.", "expect.sequence."].iter().any(|list| path.starts_with(list));
         let is_fixed = !is_in_list && !path.contains(char::is_uppercase);
         let example = if is_fixed { format!("{path}={example}") } else { format!("{}={example}", key.name) };
-        self.pages.paragraph(&format!("{}{default}. Example: `{example}`", value_type(key.shape)));
+        self.pages.paragraph(&format!("{}{default}.", value_type(key.shape)));
+        self.pages.example(&example);
         if let Shape::Choice(words) | Shape::ChoiceOrTable(words, _) = key.shape {
             self.keywords(words, &link(title(&path), &target));
         }

@@ -38,10 +38,10 @@ fn is_only_named(meaning: &Meaning) -> bool {
 fn introduction(page: &str) -> Option<&'static str> {
     Some(match page {
         "faults" => {
-            "Every fault type also has [the keys of its schedule](#fault). An example of a key belongs inside the fault's table."
+            "Every fault type also has [the keys of its schedule](#fault). The example below each key belongs inside the fault's table."
         }
         "keys" => {
-            "An example such as `network.loss=\"1%\"` works with `--set` and at the top of a file. Under `[network]`, write `loss = \"1%\"`."
+            "Each key has its type, its default and an example. One such as `network.loss=\"1%\"` works with `--set` and at the top of a file. Under `[network]`, write `loss = \"1%\"`."
         }
         "protocols" => "`shaketable explain PROTOCOL` also describes its milestones and planted bugs.",
         "workloads" => "Every workload also has [the common keys](keys.md#clients) of `[clients]`.",
@@ -148,7 +148,7 @@ impl Writer<'_> {
             self.pages.paragraph(&format!("```toml\n[[fault]]\n{name} = {example}\n```"));
         }
         if meaning.page == Some("checks") {
-            self.planted_example(name).into_iter().for_each(|text| self.pages.paragraph(&text));
+            self.planted_example(name).into_iter().for_each(|line| self.pages.example(&line));
         }
         if KEY_PAGES.contains(&self.pages.current()) {
             self.pages.index_group(name, &target);

@@ -39,6 +39,11 @@ impl Pages {
         *self.texts.entry(self.current).or_default() += &format!("\n{markdown}\n");
     }
 
+    /// Adds a code block of one line.
+    pub(super) fn example(&mut self, line: &str) {
+        self.paragraph(&format!("    {line}"));
+    }
+
     /// Returns `text`, or a link to an earlier entry of the page that has the same long text.
     pub(crate) fn once(&mut self, text: &str) -> String {
         if text.split(' ').count() < REPEATED_WORDS {

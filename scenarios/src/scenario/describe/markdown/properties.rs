@@ -50,8 +50,8 @@ impl Writer<'_> {
             });
             self.details(name, doc).iter().for_each(|text| self.pages.paragraph(text));
         }
-        let expectation = || format!("Example: `expect.verdict.violation=\"{name}\"`");
-        self.pages.paragraph(&self.planted_example(name).unwrap_or_else(expectation));
+        let expectation = || format!("expect.verdict.violation=\"{name}\"");
+        self.pages.example(&self.planted_example(name).unwrap_or_else(expectation));
     }
 
     /// Returns the command that runs the first planted bug which this check or property catches.
@@ -60,6 +60,6 @@ impl Writer<'_> {
         let caught = bugs.filter(|(_, bug)| bug.caught_by == signature || check(bug.caught_by) == signature);
         let mut files = caught.map(|(protocol, bug)| format!("scenarios/negative/{protocol}-{}.toml", bug.name));
         let file = files.find(|file| Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file).exists())?;
-        Some(format!("Example: `shaketable run {file}`"))
+        Some(format!("shaketable run {file}"))
     }
 }

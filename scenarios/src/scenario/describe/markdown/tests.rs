@@ -97,7 +97,7 @@ fn every_key_and_fault_has_a_heading_and_an_example() {
     for entry in prose.split("\n##") {
         let (Some(title), mut paragraphs) = (entry.split('`').nth(1), entry.split("\n\n").skip(1)) else { continue };
         let name = title.rsplit('.').next().unwrap();
-        let examples = [format!("Example: `{title}="), format!("Example: `{name}="), format!("[[fault]]\n{name} = {{")];
+        let examples = [format!("\n    {title}="), format!("\n    {name}="), format!("[[fault]]\n{name} = {{")];
         if examples.iter().any(|example| entry.contains(example)) {
             entries.insert((name, paragraphs.next().unwrap().to_owned()));
         }
