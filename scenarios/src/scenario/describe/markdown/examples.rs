@@ -43,11 +43,19 @@ impl Examples {
         found.unwrap_or_else(|| self.miss(format!("{path} {}", workload.unwrap_or_default())))
     }
 
+    /// Returns the properties that only a key enables, each with a line that sets it.
+    pub(super) fn enabling_keys(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.lines("properties").filter_map(|line| line.split_once(": "))
+    }
+
+    fn lines(&self, file: &'static str) -> impl Iterator<Item = &str> {
+        self.files.iter().filter(move |(name, _)| name == file).flat_map(|(_, text)| text.lines())
+    }
+
     /// Returns the command lines that start with this command.
     pub(crate) fn commands(&self, command: &str) -> String {
         let start = format!("shaketable {command} ");
-        let lines = self.files.iter().filter(|(name, _)| name == "commands.sh").flat_map(|(_, text)| text.lines());
-        let lines = Vec::from_iter(lines.filter(|line| format!("{line} ").starts_with(&start)));
+        let lines = Vec::from_iter(self.lines("commands.sh").filter(|line| format!("{line} ").starts_with(&start)));
         if lines.is_empty() { self.miss(start) } else { lines.join("\n") }
     }
 

@@ -38,6 +38,8 @@ pub(super) struct Described {
 struct Place<'a> {
     /// Its dotted name. A part in capitals stands for any name.
     path: String,
+    /// The length of the part of the path that names the outermost table, with its dot.
+    root: usize,
     /// The workload or other entry that it belongs to.
     owner: &'a Meaning,
 }
@@ -78,7 +80,7 @@ impl Writer<'_> {
         (heading, path): (&str, &str),
         keys: &'static [Param],
     ) {
-        let place = Place { path: path.to_owned(), owner };
+        let place = Place { path: path.to_owned(), root: path.len() + usize::from(!path.is_empty()), owner };
         if owner.page == Some("program-keys") {
             if self.described.tables.contains(&(owner.page, path.to_owned())) {
                 return;
@@ -104,13 +106,10 @@ impl Writer<'_> {
         let path = place.path_of(key);
         let target = self.pages.heading(level, &format!("`{}`", title(&path)), &place.owner.names[0]);
         self.described.keys.insert(format!("{key:?}"), target.clone());
-        self.pages.index_entry(key.name, &target);
+        self.pages.index_entry(&path[place.root..], &target);
         self.pages.link_mentions(format!("`{}` in `[{}]`", key.name, place.path), &target);
 
-        // Keys that differ only in their values share their description.
-        let named = format!("{} {}", key.name, key.doc);
-        let once = self.pages.once(&named);
-        self.pages.paragraph(&if once == named { sentence(key.doc) } else { format!("Described {once}.") });
+        self.pages.paragraph(&sentence(key.doc));
         let default = match (key.default, key.default.value(&key.shape)) {
             (_, Some(value)) => format!(", default `{value}`"),
             (DefaultValue::Required, None) => ", required".to_owned(),

@@ -137,7 +137,7 @@ impl Writer<'_> {
 
     fn entry(&mut self, level: usize, meaning: &Meaning) {
         let name = &meaning.names[0];
-        let owner = meaning.kind.split(", ").next().and_then(|kind| kind.rsplit(' ').next()).unwrap_or_default();
+        let owner = meaning.kind.split(", ").next().unwrap_or_default();
         let target = self.pages.heading(level, &format!("`{name}`"), owner);
         let aliases = Vec::from_iter(meaning.names[1..].iter().map(|name| format!("`{name}`"))).join(", ");
         let aliases = if aliases.is_empty() { aliases } else { format!(" Also {aliases}.") };
@@ -189,8 +189,9 @@ impl Writer<'_> {
     }
 
     fn item(&mut self, name: &str, doc: &str) {
-        let once = self.pages.once(&escape(doc));
-        self.pages.paragraph(&format!("- `{name}`: {once}"));
+        let item = format!("- `{name}`: {}", escape(doc));
+        let once = self.pages.once(&item);
+        self.pages.paragraph(&if once == item { item } else { format!("- `{name}`: {once}") });
         self.details(name, doc).iter().for_each(|text| self.pages.paragraph(&format!("  {text}")));
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use regex_lite::{Captures, Regex};
 
 /// A text with this many words is not repeated.
-const REPEATED_WORDS: usize = 6;
+const REPEATED_WORDS: usize = 9;
 
 /// The pages of the reference while they are written.
 #[derive(Default)]

@@ -20,8 +20,8 @@ impl Writer<'_> {
     pub(super) fn properties(&mut self) {
         self.pages.paragraph(
             "A violation is named after its [check](checks.md#checks) and its property, operation or level. The suffixes \
-             `-process` and `-realtime` mark an anomaly that needs that order. Each example either \
-             runs a planted bug that violates the property, or expects that violation.",
+             `-process` and `-realtime` mark an anomaly that needs that order. An example enables the \
+             property, runs a planted bug that violates it, or expects that violation.",
         );
         let all = Vec::from_iter(self.all.iter().filter(|meaning| meaning.page == Some("properties")));
         let mut signatures = distinct(all.iter().map(|meaning| signature(meaning)));
@@ -51,7 +51,9 @@ impl Writer<'_> {
             self.details(name, doc).iter().for_each(|text| self.pages.paragraph(text));
         }
         let expectation = || format!("expect.verdict.violation=\"{name}\"");
-        self.pages.example(&self.planted_example(name).unwrap_or_else(expectation));
+        let key =
+            self.examples.enabling_keys().find(|(property, _)| *property == name).map(|(_, line)| line.to_owned());
+        self.pages.example(&key.or_else(|| self.planted_example(name)).unwrap_or_else(expectation));
     }
 
     /// Returns the command that runs the first planted bug which this check or property catches.

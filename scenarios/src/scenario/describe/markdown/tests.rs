@@ -133,6 +133,15 @@ fn the_examples_load_and_each_of_their_properties_has_an_entry() {
 }
 
 #[test]
+fn the_keys_that_enable_properties_load() {
+    let tables = Tables::shipped();
+    for (_, line) in Examples::read().enabling_keys() {
+        let text = format!("protocol = 'raft'\nraft.read = 'lease'\nheal = {{}}\n{line}\n");
+        load(Path::new("some.toml"), &text, &tables).unwrap_or_else(|error| panic!("{error}"));
+    }
+}
+
+#[test]
 fn the_page_on_traces_names_every_field_and_kind_of_event() {
     let (_, page) = rendered().into_iter().find(|(page, _)| *page == "trace").unwrap();
     let (_, text) = Examples::read().files.into_iter().find(|(name, _)| name == "faults.toml").unwrap();
