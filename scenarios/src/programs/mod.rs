@@ -57,6 +57,6 @@ pub(crate) fn workloads() -> Vec<keys::WorkloadEntry> {
 pub(crate) use workloads as maelstrom_workloads;
 
 #[cfg(not(feature = "programs"))]
-pub(crate) fn maelstrom_properties() -> Vec<crate::Property> {
+pub(crate) fn maelstrom_properties() -> Vec<shaketable_sim::check::invariant::Property> {
     Vec::new()
 }

@@ -169,7 +169,7 @@ fn the_reference_pages_are_current() {
     let (mut written, examples) = (Pages::default(), Examples::read());
     markdown::write(&mut written, &Tables::shipped(), &examples);
     write_commands(&mut written, &examples);
-    examples.assert_complete();
+    assert_eq!(examples.missing(), [""; 0], "add these to scenarios/src/scenario/describe/markdown/examples.txt");
     let mut pages = written.finish();
     pages.push(("README", index(&written)));
     for (name, body) in &pages {

@@ -64,11 +64,9 @@ impl Examples {
         String::new()
     }
 
-    /// # Panics
-    /// If an entry has found no example.
-    pub(crate) fn assert_complete(&self) {
-        let missing = self.missing.borrow();
-        assert!(missing.is_empty(), "add examples of these to {FILE}: {missing:#?}");
+    /// Returns the entries that have found no example.
+    pub(crate) fn missing(&self) -> Vec<String> {
+        self.missing.borrow().iter().map(|entry| entry.trim_end().to_owned()).collect()
     }
 }
 

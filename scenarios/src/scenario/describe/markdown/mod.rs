@@ -10,6 +10,7 @@ mod examples;
 mod keys;
 mod pages;
 mod properties;
+#[cfg(test)]
 mod tests;
 
 use super::catalog::{Block, Listing, Meaning, Summary, meanings};

@@ -106,7 +106,7 @@ impl Pages {
             None => found[0].to_owned(),
         };
         let finish =
-            |page: &str, text: &str| mention.replace_all(text, &linked).replace(&format!("]({page}.md#"), "](#");
+            |page: &str, text: &str| mention.replace_all(text, linked).replace(&format!("]({page}.md#"), "](#");
         self.texts.iter().map(|(page, text)| (*page, finish(page, text))).collect()
     }
 }

@@ -66,11 +66,10 @@ fn a_mention_becomes_a_link_only_in_prose() {
 }
 
 #[test]
-#[should_panic(expected = "network.absent")]
 fn a_key_without_an_example_is_reported() {
     let examples = Examples::read();
     examples.value("network.absent", None);
-    examples.assert_complete();
+    assert_eq!(examples.missing(), ["network.absent"]);
 }
 
 #[test]
@@ -113,7 +112,7 @@ fn every_key_and_fault_has_a_heading_and_an_example() {
 
 /// Each scenario of programs has a descriptor of its own, so only loading it reveals its properties.
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg_attr(not(target_os = "linux"), ignore = "programs need Linux")]
 fn the_examples_load_and_each_of_their_properties_has_an_entry() {
     let (tables, prose, scenarios) = (Tables::shipped(), prose(), scenarios());
     let explain = explainer(&tables);
