@@ -30,7 +30,7 @@ build)
     ignored=$(sed 's|^|--exclude=./|' .dockerignore 2>&- || :)
     while read -r word rest; do
         case $word:$rest in
-        FROM:steps) cp "$home/../root/steps" "$work/root" ;;
+        FROM:steps) cp "$home"/../root"/steps" "$work/root" ;;
         FROM:*) cp -a "$(path "$rest")/root" "$work" ;;
         COPY:--from*) ;;
         "COPY:. /") tar -c $ignored . | tar -xC "$work/root" ;;
