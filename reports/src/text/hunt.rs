@@ -36,9 +36,9 @@ pub fn hunted_text_with(hunted: &Hunted, details: &HuntDetails, style: Style) ->
     parts.extend(details.unreached.iter().filter_map(unreached));
     let (tint, found) = sentence(hunted);
     let (found, base, folder) = (style.paint(tint, &found), hunted.base, &hunted.folder);
-    let shortfall = details.shortfall().map_or(String::new(), |text| format!("; {text}"));
+    let caveats = details.caveats();
     let last = format!(
-        "{found} in {}, with strategy {} from seed {base}{shortfall}; rerun the command to resume from {folder}\n",
+        "{found} in {}, with strategy {} from seed {base}{caveats}; rerun the command to resume from {folder}\n",
         runs(hunted),
         hunted.strategy
     );

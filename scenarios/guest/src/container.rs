@@ -46,6 +46,8 @@ pub struct Container {
     pub supports_harness: bool,
     /// Whether jobs report [`crate::Output::JobText`], and Ruby takes their output for a terminal.
     pub follows_progress: bool,
+    /// The paths and the contents of further files.
+    pub files: &'static [(&'static str, &'static str)],
 }
 
 /// A directory of the host that guests see at [`crate::SCENARIO`], below a writable layer.

@@ -8,7 +8,6 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::digest::digest_of;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::Value;
 use shaketable_sim::protocol::internal::RequestSelector;
@@ -22,7 +21,9 @@ use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::races::{RaceTrial, all_trials, trials_like};
-use crate::runtime::requests::{Occasion, RequestReport, RequestSite, SuiteCause, selects_request};
+use crate::runtime::requests::{
+    Occasion, RequestReport, RequestSite, SuiteCause, selects_request, short_digest, variant,
+};
 
 /// Stands for the case's own test among the senders, because its name may change.
 const OWN_TEST: &str = "(this test)";
@@ -38,7 +39,7 @@ pub(super) struct Lookup {
     pub(super) missing: Option<Doubt>,
     /// The sender of each write that is the test's own, or has the recorded kind or a new one.
     pub(super) senders: Vec<String>,
-    /// A digest of each kind of write in the suite.
+    /// A digest of each kind of write in the suite, and each of their variants.
     pub(super) write_kinds: Vec<String>,
     /// The numbers of passed and of skipped tests, if they have no names.
     pub(super) marks: Option<(u64, u64)>,
@@ -120,9 +121,10 @@ impl Variations<'_> {
         let (mut found, kinds) = (Lookup::default(), self.request_kinds());
         let has_kind = |kind: &String| kinds.is_empty() || kinds.contains(kind);
         let present = sites.iter().map(|write| &write.shape.kind).chain(writers.iter().map(|it| &it.name.kind));
-        found.write_kinds = Vec::from_iter(BTreeSet::from_iter(present.map(|kind| digest(kind))));
+        let variants = sites.iter().filter_map(|write| variant(&write.shape.kind, &write.shape.detail));
+        found.write_kinds = Vec::from_iter(BTreeSet::from_iter(present.map(|kind| short_digest(kind)).chain(variants)));
         let known = &self.recorded.write_kinds;
-        let is_candidate = |kind: &String| has_kind(kind) || !(known.is_empty() || known.contains(&digest(kind)));
+        let is_candidate = |kind: &String| has_kind(kind) || !(known.is_empty() || known.contains(&short_digest(kind)));
 
         // A fix often adds or replaces a request, so all writes of the test count.
         let (race, selector) = (self.case.race(), self.selector());
@@ -178,25 +180,32 @@ impl Variations<'_> {
                 && self.present_requests().is_replaced;
         };
         let is_among = |tests: &[String]| matches!(&new.test, Test::Named(name) if tests.contains(name));
+        let is_same_test = |successors: &[String]| old.test == new.test || is_among(successors);
+        // A request that the suite has always sent is not the successor of another.
+        let is_new = |digest: &String| old.message.is_none() || !self.recorded.write_kinds.contains(digest);
         match (&old.occasion, &new.occasion) {
+            _ if old.message.is_some() && old.message != new.message => false,
             // The first failing test and the count of the others both change with the suite.
             (Occasion::AfterHeal { .. }, Occasion::AfterHeal { .. }) => old != new,
-            (one, other) if one == other => {
+            (one, other) if one == other && old.variant == new.variant => {
                 let Lookup { missing, successors, is_displaced, .. } = self.present_requests();
                 is_among(&successors) || (missing == Some(Doubt::MissingTest) && !is_displaced)
             }
+            // A script, a transaction or a pipeline has been edited.
+            (one, other) if one.overlaps(other) => {
+                let Lookup { successors, write_kinds, .. } = self.present_requests();
+                let is_gone = old.variant.as_ref().is_none_or(|variant| !write_kinds.contains(variant));
+                let is_edited = old.variant == new.variant || (is_gone && new.variant.as_ref().is_none_or(is_new));
+                is_edited && is_same_test(&successors)
+            }
             (Occasion::LostResponse(_), Occasion::LostResponse(_)) | (Occasion::Refusal(_), Occasion::Refusal(_)) => {
                 let Lookup { successors, is_replaced, .. } = self.present_requests();
-                is_replaced && (old.test == new.test || is_among(&successors))
+                let has_new_kind = new.occasion.kinds().into_iter().any(|kind| is_new(&short_digest(kind)));
+                is_replaced && (has_new_kind || new.variant.as_ref().is_some_and(is_new)) && is_same_test(&successors)
             }
             _ => false,
         }
     }
-}
-
-/// A kind can be a long SQL statement, so a case stores only its digest.
-fn digest(kind: &str) -> String {
-    format!("{:08x}", digest_of(&kind) >> 32)
 }
 
 fn previous_test(write: &RequestSite) -> &str {

@@ -57,6 +57,8 @@ pub(crate) struct RunControl<'a> {
     pub(crate) execute: &'a mut dyn FnMut(ControlRun) -> Result<Outcome<AnyService>, Cancelled>,
     /// Whether the run is that of a saved case, whose failure other seeds have confirmed already.
     pub(crate) is_saved_case: bool,
+    /// The cause that such a case records.
+    pub(crate) recorded_cause: Option<&'a str>,
 }
 
 /// The source of a scenario's operations.

@@ -3,10 +3,10 @@
 mod baseline;
 mod examples;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use shaketable_reports::triage::{ExampleRun, Failure, FailureId, Triage, TriagedScenario};
+use shaketable_reports::triage::{ExampleRun, Failure, FailureId, KnownFailure, Triage, TriagedScenario};
 use shaketable_reports::{Check, CheckResult, Found, Hunted, Side, Summary, Tested, Verdicts};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::protocol::internal::RunsBy;
@@ -17,6 +17,7 @@ use crate::output::report_file::{Report, Written};
 use crate::output::terminal::tell;
 use crate::programs::keys::PROGRAM;
 use crate::runtime::identity::SystemIdentity;
+use crate::runtime::requests::covers;
 use crate::scenario::Scenario;
 use crate::scenario::files::{LoadError, read};
 use crate::scenario::tables::Tables;
@@ -254,7 +255,20 @@ impl Collector {
         self.triage.scenarios.push(scenario);
     }
 
-    fn finish(self) -> Triage {
+    fn finish(mut self) -> Triage {
+        // Reports compare causes as texts, so an older one is replaced by those that it stands for.
+        let Triage { failures, baseline, .. } = &mut self.triage;
+        let updated = |known: KnownFailure| {
+            let covered = failures.iter().map(|failure| &failure.key.cause).filter(|it| covers(&known.key.cause, it));
+            let mut causes = BTreeSet::from_iter(covered);
+            causes.extend(causes.is_empty().then_some(&known.key.cause));
+            Vec::from_iter(causes.into_iter().map(|cause| KnownFailure {
+                key: FailureId { cause: cause.clone(), ..known.key.clone() },
+                path: known.path.clone(),
+                source: known.source,
+            }))
+        };
+        *baseline = baseline.take().map(|all| all.into_iter().flat_map(updated).collect());
         if let Some(counts) = self.triage.counts().filter(|_| !self.is_quiet) {
             tell(&format!("failures in the report: {counts}\n"));
         }

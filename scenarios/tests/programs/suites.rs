@@ -29,8 +29,12 @@ discovery.enabled = false\ntest.suite = './suite test-web {tests}'\n"
     )
 }
 
-/// Returns the signature and the cause of each finding of a hunt.
+/// Returns the signature and the cause of each finding of a hunt, without its test's message.
 pub(crate) fn findings(hunted: &Value) -> Vec<String> {
+    Vec::from_iter(full_findings(hunted).iter().filter_map(|text| text.split(", with `").next().map(str::to_owned)))
+}
+
+pub(crate) fn full_findings(hunted: &Value) -> Vec<String> {
     let found = hunted["found"].as_array().unwrap_or_else(|| panic!("{hunted}"));
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let causes = found.iter().flat_map(|one| one["causes"].as_array().map_or(std::slice::from_ref(one), |all| all));

@@ -68,13 +68,18 @@ fn shortened(reason: &str) -> String {
 }
 
 fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
-    let row = |name: &str, tried: String, failed: u64, others: &[(u64, &str)]| {
+    let has_suite = details.lists.iter().any(|list| list.survived.is_some());
+    let row = |name: &str, tried: String, survived: Option<u64>, failed: u64, others: &[(u64, &str)]| {
         let others = others.iter().filter(|(count, _)| *count > 0);
         let others = Vec::from_iter(others.map(|(count, label)| format!("{} {label}", grouped(*count))));
         let failed = Cell { text: grouped(failed), tint: if failed > 0 { Tint::Bad } else { Tint::None } };
-        vec![plain(visible(name)), plain(tried), failed, Cell { text: others.join(", "), tint: Tint::Doubtful }]
+        let mut cells = vec![plain(visible(name)), plain(tried), failed];
+        cells.extend(has_suite.then(|| plain(survived.map(grouped).unwrap_or_default())));
+        cells.push(Cell { text: others.join(", "), tint: Tint::Doubtful });
+        cells
     };
-    let mut rows = vec![Vec::from(["", "tried", "failed", ""].map(|text| faint(text.to_owned())))];
+    let headings = ["", "tried", "failed"].into_iter().chain(has_suite.then_some("survived")).chain([""]);
+    let mut rows = vec![Vec::from_iter(headings.map(|text| faint(text.to_owned())))];
     for lists in groups(&details.lists, |list| list.name) {
         let sum = |count: fn(&ListProgress) -> usize| lists.iter().map(|list| count(list) as u64).sum::<u64>();
         let others = [
@@ -84,7 +89,8 @@ fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
             (sum(|list| list.untested), "not tested"),
         ];
         let tried = format!("{} of {}", grouped(sum(|list| list.tried)), grouped(sum(|list| list.all)));
-        rows.push(row(lists[0].name, tried, sum(|list| list.failed), &others));
+        let survived = lists.iter().any(|list| list.survived.is_some()).then(|| sum(|list| list.survived.unwrap_or(0)));
+        rows.push(row(lists[0].name, tried, survived, sum(|list| list.failed), &others));
     }
     let name = |scenario: &HuntedScenario| match hunted.grounds.len() {
         1 if !details.lists.is_empty() => "in all".to_owned(),
@@ -99,7 +105,13 @@ fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
             (sum(|it| it.exceeded.as_ref().map_or(0, |runs| runs.seeds)), "assumption exceeded"),
         ];
         let size = if scenarios.len() > 1 { format!(" ({} scenarios)", scenarios.len()) } else { String::new() };
-        rows.push(row(&(name(scenarios[0]) + &size), counted(sum(|it| it.runs), "run"), sum(|it| it.finding), &others));
+        rows.push(row(
+            &(name(scenarios[0]) + &size),
+            counted(sum(|it| it.runs), "run"),
+            None,
+            sum(|it| it.finding),
+            &others,
+        ));
     }
     table(&rows, style)
 }
@@ -208,9 +220,8 @@ fn result(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
         Exit::Nondeterministic => (Tint::Bad, "nondeterministic: "),
         Exit::Inconclusive => (Tint::Doubtful, "inconclusive: "),
         Exit::NothingTested if tint == Tint::Good => (Tint::Doubtful, "nothing tested: "),
-        _ if tint == Tint::Good && details.shortfall().is_some() => (Tint::Doubtful, ""),
+        _ if tint == Tint::Good && !details.caveats().is_empty() => (Tint::Doubtful, ""),
         _ => (tint, ""),
     };
-    let shortfall = details.shortfall().map_or(String::new(), |text| format!("; {text}"));
-    style.paint(tint, &format!("{prefix}{found} in {}{shortfall}", counted(hunted.runs(), "run")))
+    style.paint(tint, &format!("{prefix}{found} in {}{}", counted(hunted.runs(), "run"), details.caveats()))
 }

@@ -3,16 +3,21 @@
 use std::path::Path;
 
 /// Each runner with its options. A group is omitted if the command has one of its conflicts.
-const OPTIONS: [(&str, &[&str], &[&str]); 16] = [
+const OPTIONS: [(&str, &[&str], &[&str]); 21] = [
     ("unittest", &["-v"], &["--verbose"]),
     ("manage.py", &["--verbosity=2"], &["--verbosity", "-v", "-v0", "-v1", "-v2", "-v3"]),
     ("jest", &["--verbose"], &[]),
     ("jest", &["--runInBand"], &["-i", "-w", "--maxWorkers"]),
     ("jest", &["--no-bail"], &["--"]),
+    ("jest", &["--maxConcurrency=1"], &["--", "--maxConcurrency"]),
+    ("jest", &["--reporters=default"], &["--", "--reporters"]),
+    ("jest", &["--reporters=/dev/shaketable/jest.cjs"], &["--"]),
     ("vitest", &["--reporter=verbose"], &["--reporter"]),
     ("vitest", &["--no-file-parallelism"], &[]),
+    ("vitest", &["--reporter=/dev/shaketable/vitest.mjs"], &["--"]),
     ("mocha", &["--reporter=tap"], &["--reporter", "-R"]),
     ("mocha", &["--no-bail"], &["--"]),
+    ("mocha", &["--no-parallel"], &["--"]),
     ("rspec", &["--format=progress"], &["--format", "-f", "-fp", "-fd"]),
     ("rspec", &["--no-fail-fast"], &["--"]),
     ("ava", &["--tap"], &["-t"]),
@@ -91,6 +96,13 @@ pub(super) fn verbose<'a>(command: &[String]) -> (Vec<String>, Vec<(&'a str, Str
             words.extend(options.iter().map(|option| (*option).to_owned()));
         }
     }
+    // Jest refuses `--runInBand` beside a number of workers. This implies it.
+    if runners.contains(&"jest")
+        && ["-w", "--maxWorkers"].iter().any(|it| has_option(command, it))
+        && !has_option(command, "--")
+    {
+        words.push("--detectOpenHandles".to_owned());
+    }
     // Node.js passes the options after a file to the tests.
     if runners[0] == "node" && has_option(command, "--test") && !has_option(command, "--test-reporter") {
         words.insert(1, "--test-reporter=tap".to_owned());
@@ -130,6 +142,8 @@ pub(super) fn advice(command: &[String]) -> Option<&'static str> {
 mod tests {
     use super::*;
 
+    const JEST: &str = "--no-bail --maxConcurrency=1 --reporters=default --reporters=/dev/shaketable/jest.cjs";
+
     fn completed(command: &str) -> String {
         verbose(&Vec::from_iter(command.split(' ').map(str::to_owned))).0.join(" ")
     }
@@ -142,8 +156,8 @@ mod tests {
         assert_eq!(completed("bundle exec rspec"), "bundle exec rspec --format=progress --no-fail-fast");
         assert_eq!(completed("pytest -vx"), "pytest -vx --maxfail=0");
         assert!(verbose(&["make".to_owned()]).1[0].1.contains("--maxfail=0"));
-        assert_eq!(completed("npx jest"), "npx jest --verbose --runInBand --no-bail");
-        assert_eq!(completed("mocha -b"), "mocha -b --reporter=tap --no-bail");
+        assert_eq!(completed("npx jest"), format!("npx jest --verbose --runInBand {JEST}"));
+        assert_eq!(completed("mocha -b"), "mocha -b --reporter=tap --no-bail --no-parallel");
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
         assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");
         assert_eq!(completed("node --test a.js"), "node --test-reporter=tap --test a.js");
@@ -153,17 +167,20 @@ mod tests {
     fn a_script_passes_the_options_on_to_its_last_command() {
         let manifest = r#"{"scripts": {"test": "tsc && jest -i", "e2e": "vitest run", "all": "jest && eslint ."}}"#;
         let completed = |command| through_script(&shlex::split(command)?, manifest).map(|words| words.join(" "));
-        assert_eq!(completed("npm test").as_deref(), Some("npm test -- --verbose --no-bail"));
+        assert_eq!(completed("npm test"), Some(format!("npm test -- --verbose {JEST}")));
         let vitest = "pnpm run e2e --reporter=tap";
-        assert_eq!(completed(vitest), Some(format!("{vitest} --no-file-parallelism")));
+        assert_eq!(
+            completed(vitest),
+            Some(format!("{vitest} --no-file-parallelism --reporter=/dev/shaketable/vitest.mjs"))
+        );
         assert_eq!(["npm run all", "npm run missing", "npm"].map(completed), [None, None, None]);
     }
 
     #[test]
     fn the_options_of_the_user_stay() {
-        for command in ["node_modules/.bin/mocha -R dot", "npx jest --verbose --maxWorkers=2"] {
-            assert_eq!(completed(command), format!("{command} --no-bail"));
-        }
+        assert_eq!(completed("mocha -R dot"), "mocha -R dot --no-bail --no-parallel");
+        assert_eq!(completed("jest --verbose -w=1"), format!("jest --verbose -w=1 {JEST} --detectOpenHandles"));
+        assert!(!completed("jest --reporters=junit").contains("default"));
         assert_eq!(completed("make check"), "make check");
     }
 }

@@ -30,7 +30,7 @@ fn lines(texts: &[String]) -> Vec<&str> {
 }
 
 /// Replaces each run of words with digits, such as a time, an address or an id, by `*`.
-fn template(line: &str) -> String {
+pub(super) fn template(line: &str) -> String {
     let (mut text, mut wildcard) = (String::new(), None);
     for piece in line.split_inclusive(|letter: char| !letter.is_alphanumeric()) {
         let separator = piece.trim_start_matches(char::is_alphanumeric);

@@ -74,7 +74,8 @@ mod tests {
         let (mut log, mut test) = (RequestLog::default(), String::new());
         for letter in events.chars() {
             let shape = RequestShape { caller: 1, server: 0, kind: letter.to_string(), detail: String::new() };
-            let site = RequestSite { shape, after_test: Some(test.clone()), nth: 1, is_migration: false };
+            let site =
+                RequestSite { shape, after_test: Some(test.clone()), nth: 1, is_migration: false, failure: None };
             match letter {
                 '|' => test.push('t'),
                 'r' => _ = log.first_rollback.get_or_insert(log.writes.len()),

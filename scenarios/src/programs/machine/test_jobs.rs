@@ -229,6 +229,7 @@ impl Jobs {
             command.env.retain(|variable| variable.split('=').next() != Some(*name));
             command.env.push(format!("{name}={}", config.expand(value, machine)));
         }
+        super::suite::hooks::add_variables(&config.program, &mut command.env);
         match host.machine.borrow_mut().spawn_seeded_job(&command, Seed(launch.seed).stream(&id)) {
             Ok(job) => {
                 let (config, started, (excuse, output, omitted, panics)) =

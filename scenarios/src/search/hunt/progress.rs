@@ -58,6 +58,8 @@ fn list_of(name: &'static str, states: &[State], suspects: Vec<String>) -> ListP
         tried: states.iter().filter(is_tried).count(),
         // A suspect needs no run of its own if a similar trial has failed.
         failed: count(&[State::Failed, State::Suspected]) - suspects.len(),
+        survived: None,
+        error_reached: count(&[State::ErrorReached]),
         to_review: count(&[State::Unclear, State::NeedsCase, State::ToReview]),
         inconclusive: count(&[State::Undecided, State::Flaky]),
         untested: count(&[State::Unchecked]),
@@ -86,9 +88,12 @@ impl Lane {
         let mut sites = named_list("crash sites", "crash site", &Vec::from_iter(self.sites.results(scenario)));
         sites.tried = sites.tried.max(self.sites.tried_sites());
         sites.all = sites.all.saturating_add(self.sites.summary(scenario).map_or(0, |summary| summary.omitted));
+        let states = self.requests.states();
+        let mut requests = list_of("lost responses", &states, self.requests.suspects().map(describe_site).collect());
+        requests.survived = scenario.has_suite().then(|| states.iter().filter(|it| **it == State::Tolerated).count());
         let mut lists = vec![
             list_of("concurrent requests", &self.races.states(), Vec::new()),
-            list_of("lost responses", &self.requests.states(), self.requests.suspects().map(describe_site).collect()),
+            requests,
             named_list("fault patterns", "pattern", &Vec::from_iter(self.patterns.results(scenario))),
             sites,
         ];
@@ -168,7 +173,8 @@ impl Lane {
         let undecided = self.patterns.results(scenario).filter(|(_, result)| *result == State::Undecided);
         if let names @ [_, ..] = &Vec::from_iter(undecided.map(|(name, _)| name))[..] {
             let shown = names[..names.len().min(SHOWN_FAILURES)].join("; ");
-            let reason = format!("inconclusive patterns ({shown}{})", if names.len() > SHOWN_FAILURES { "; …" } else { "" });
+            let reason =
+                format!("inconclusive patterns ({shown}{})", if names.len() > SHOWN_FAILURES { "; …" } else { "" });
             let remedy = "their runs had no verdict, or injected no fault, as when the target is a job that has ended";
             add(RemarkClass::Gap, "inconclusive-patterns", &reason, remedy);
         }

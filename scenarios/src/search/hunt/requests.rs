@@ -71,8 +71,8 @@ impl RequestList {
     /// Returns the rule by which two sites need only one confirmation.
     fn similarity(&self) -> fn(&RequestSite, &RequestSite) -> bool {
         match self.confirms_each_test {
-            true => |one, other| one.shape == other.shape && one.after_test == other.after_test,
-            false => |one, other| one.shape == other.shape,
+            true => |one, other| one.after_test == other.after_test && fail_alike(one, other),
+            false => fail_alike,
         }
     }
 
@@ -140,6 +140,11 @@ impl RequestList {
         let observations = sites.iter().enumerate().map(observe);
         self.trials.record(&Vec::from_iter(sites.iter().zip(observations)), is_alone);
 
+        let failures = RequestReport::of(ran.diagnosis).map_or(&[][..], |report| &report.failures);
+        for (site, failure) in sites.iter().zip(failures).filter(|(_, failure)| failure.is_some()) {
+            self.trials.trials_mut().filter(|known| *known == site).for_each(|known| known.failure = *failure);
+        }
+
         let reached = judged.iter().rposition(|observation| *observation != Observation::Unreached);
         if let Some(last) = reached.filter(|last| last + 1 < judged.len()) {
             self.endings.push(sites[last].shape.clone());
@@ -198,6 +203,19 @@ impl RequestList {
         let tried = format!("{} of {} tried", all - left - skipped, counted(all as u64, "lost response"));
         let failed = if failed == 0 { "none".to_owned() } else { failed.to_string() };
         format!("{tried}, {failed} failed{}", String::from_iter(others))
+    }
+}
+
+/// Returns whether two sites seem to show one defect. Its message differs between tests.
+fn fail_alike(one: &RequestSite, other: &RequestSite) -> bool {
+    let is_same_route = (one.shape.caller, one.shape.server) == (other.shape.caller, other.shape.server);
+    match one.failure.zip(other.failure) {
+        Some((first, second)) if one.after_test == other.after_test => is_same_route && first == second,
+        // The commands of a pipeline have different kinds.
+        Some((first, second)) if one.shape.kind != other.shape.kind => {
+            is_same_route && first.requests == second.requests
+        }
+        _ => one.shape == other.shape,
     }
 }
 

@@ -3,13 +3,14 @@
 //! They are not part of the saved state, so a hunt can resume with other waivers.
 
 use shaketable_reports::command;
-use shaketable_reports::triage::{KnownFailure, Source};
+use shaketable_reports::triage::{FailureId, KnownFailure, Source};
 use shaketable_sim::protocol::internal::{Remark, RemarkClass, split_property};
 
 use super::finds::has_max_causes;
 use super::state::{Find, State};
 use crate::output::shell::quoted;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
+use crate::runtime::requests::covers;
 
 impl State {
     /// Confirms the failure of each test, and keeps every cause. One failure normally stands for
@@ -31,7 +32,7 @@ struct Waiver {
 
 impl Waiver {
     fn lists(&self, find: &Find) -> bool {
-        self.signature == find.signature && self.cause == find.cause
+        self.signature == find.signature && covers(&self.cause, &find.cause)
     }
 
     /// A hunt counts all exits without a message as one failure, whatever their service or request.
@@ -46,10 +47,16 @@ pub(crate) struct Waivers(Vec<Waiver>);
 impl Waivers {
     /// Waives the failures of open cases, and those of reports unless their case expects a pass.
     pub(crate) fn new(baseline: &[KnownFailure]) -> Waivers {
+        let is_same = |one: &FailureId, other: &FailureId| {
+            let has_same_cause = covers(&one.cause, &other.cause) || covers(&other.cause, &one.cause);
+            (&one.system, &one.signature) == (&other.system, &other.signature) && has_same_cause
+        };
         let is_waived = |known: &&KnownFailure| match known.source {
             Source::OpenCase => true,
             Source::FixedCase => false,
-            Source::Report => !baseline.iter().any(|other| other.source == Source::FixedCase && other.key == known.key),
+            Source::Report => {
+                !baseline.iter().any(|other| other.source == Source::FixedCase && is_same(&other.key, &known.key))
+            }
         };
         let waiver = |KnownFailure { key, path, source }: &KnownFailure| Waiver {
             signature: key.signature.clone(),
@@ -60,8 +67,8 @@ impl Waivers {
         Waivers(baseline.iter().filter(is_waived).map(waiver).collect())
     }
 
-    /// Returns the file that waives a failure. The causes must be equal, because an older case
-    /// without one would otherwise waive the failures of all tests.
+    /// Returns the file that waives a failure. An empty cause covers no other, because an older
+    /// case without one would otherwise waive the failures of all tests.
     pub(crate) fn file_for(&self, find: &Find, state: &State) -> Option<&str> {
         // A system that fails without faults may get no other run, and so must not pass.
         let works = state.lanes.iter().all(|lane| Remark::all(RemarkClass::Setup, &lane.coverage).is_empty());

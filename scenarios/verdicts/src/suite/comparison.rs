@@ -1,7 +1,8 @@
 //! Compares a run that loses responses with the same run that refuses those requests.
 //!
 //! The client sees a reset in both, and cannot know whether its request took effect. If it recovers
-//! from the refusal, it has decided to retry, and must survive the lost response too.
+//! from the refusal, it has decided to retry, and must survive the lost response too. A client may
+//! also report the reset and retry, which fails both runs. Their assertions then decide.
 
 use super::{Baseline, Message, Start, Status, Test};
 use crate::trials::Observation;
@@ -18,6 +19,8 @@ pub struct Fault {
     pub is_displaced: bool,
     /// Whether it loses the response. Otherwise it refuses the request, and has no control.
     pub loses_response: bool,
+    /// Whether the client has sent the request again.
+    pub is_resent: bool,
 }
 
 /// The experiment: the same run, with a refusal in place of each lost response.
@@ -36,7 +39,8 @@ pub struct Control {
 /// The verdict on one fault.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Judgement {
-    /// [`Observation::Failed`] means that the witness passes with a refusal.
+    /// [`Observation::Failed`] means that the witness passes with a refusal, or that it has a
+    /// [`Comparison::further_assertion`].
     pub observation: Observation,
     /// The failed test that the observation rests on.
     pub witness: Option<Test>,
@@ -97,6 +101,16 @@ impl<'a> Comparison<'a> {
         self.control.filter(|control| self.faults[index].loses_response && control.hits[index])?.start.as_ref()
     }
 
+    /// Returns an assertion that fails only with the lost response, in a test that a refusal fails
+    /// with a connection error.
+    pub fn further_assertion(self, index: usize, test: &Test) -> Option<&'a str> {
+        let has_error = |refusal: &&Start| {
+            self.baseline.status(test, refusal) == Status::Failed && refusal.message(test) == Message::ConnectionError
+        };
+        let refused = self.refusal(index).filter(has_error)?.assertions(test);
+        self.start.assertions(test).iter().find(|assertion| !refused.contains(assertion)).map(String::as_str)
+    }
+
     /// Returns the failed tests that may hide the true witness of a sole fault. Those that are
     /// flaky must be excluded.
     pub fn obstacles(self) -> Vec<Test> {
@@ -122,7 +136,10 @@ impl<'a> Comparison<'a> {
             |status| Vec::from_iter(tests.iter().filter(|it| self.baseline.status(it, self.start) == status).cloned());
         if let Some(witness) = self.start.witness(&with(Status::Failed)).filter(|_| *has_hit) {
             let passes = |refusal| self.baseline.status(&witness, refusal) == Status::Passed;
-            return self.failure(self.refusal(index).is_some_and(passes), witness);
+            return match self.failure(self.refusal(index).is_some_and(passes), witness.clone()) {
+                failed @ Judgement { observation: Observation::Failed, .. } => failed,
+                other => self.despite_error(index, witness).unwrap_or(other),
+            };
         }
         let check_passed = with(Status::Passed) == *tests;
         let observation =
@@ -135,6 +152,24 @@ impl<'a> Comparison<'a> {
                 None => Observation::Unreached,
             };
         Judgement { observation, witness: None }
+    }
+
+    /// Judges a fault by the assertions that follow the error of its own test. Without a resend,
+    /// they may only have met the single effect of a request that the test has given up.
+    fn despite_error(self, index: usize, own: Test) -> Option<Judgement> {
+        let is_resent = self.faults[index].is_resent;
+        if self.further_assertion(index, &own).is_some() {
+            let observation = if is_resent { Observation::Failed } else { Observation::Unclear };
+            return Some(Judgement { observation, witness: Some(own) });
+        }
+        let refusal = self.refusal(index).filter(|it| is_resent && it.message(&own) == Message::ConnectionError)?;
+        let shows_damage = |test: &Test| {
+            self.baseline.rank(&own) < self.baseline.rank(test)
+                && self.baseline.status(test, refusal) == Status::Passed
+                && !self.start.assertions(test).is_empty()
+        };
+        let witness = self.baseline.new_failures(self.start).into_iter().find(shows_damage)?;
+        Some(Judgement { observation: Observation::Failed, witness: Some(witness) })
     }
 
     /// Judges a fault whose own tests pass. The witness may only have met the data that another

@@ -13,7 +13,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-pub use repetition::{Repeat, Repeated, Repetition};
+pub use repetition::{QUICK_SEEDS, Repeat, Repeated, Repetition};
 
 /// The result that a runner reports for a test.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,6 +88,8 @@ pub struct Report {
     pub status: Status,
     /// The reason, if it has failed.
     pub message: Message,
+    /// The assertions that have failed in it, without their values.
+    pub assertions: Vec<String>,
     /// Whether the suite has sent a request since the previous result. Otherwise, the runner may
     /// have reported both tests late and together.
     pub follows_request: bool,
@@ -101,6 +103,8 @@ pub struct Start {
     has_succeeded: bool,
     /// What follows the last result.
     last_words: Message,
+    /// The failed assertions in those words.
+    last_assertions: Vec<String>,
     /// The names of the unnamed tests that have failed, from the reports on them.
     titles: Vec<Test>,
 }
@@ -109,7 +113,12 @@ impl Start {
     /// Describes a start by its results, its exit status, and the output after its last result.
     pub fn new(reports: Vec<Report>, has_succeeded: bool, last_words: Message) -> Start {
         let positions = reports.iter().enumerate().map(|(index, report)| (report.name.clone(), index)).collect();
-        Start { reports, positions, has_succeeded, last_words, titles: Vec::new() }
+        Start { reports, positions, has_succeeded, last_words, last_assertions: Vec::new(), titles: Vec::new() }
+    }
+
+    /// Adds the assertions that have failed after the last result, without their values.
+    pub fn with_last_assertions(self, last_assertions: Vec<String>) -> Start {
+        Start { last_assertions, ..self }
     }
 
     /// Adds the names that the runner has revealed for its failed unnamed tests.
@@ -148,6 +157,10 @@ impl Start {
 
     fn message(&self, test: &Test) -> Message {
         self.report(test).map_or(self.last_words, |report| report.message)
+    }
+
+    fn assertions(&self, test: &Test) -> &[String] {
+        self.report(test).map_or(&self.last_assertions, |report| &report.assertions)
     }
 
     /// Returns the reported tests with a status.

@@ -7,7 +7,7 @@ use crate::Step;
 
 /// The seeds that confirm a failure if it occurs in all of them, as most bugs do. A flaky test does
 /// that with a probability of at most 1 in 64 in each attempt.
-const QUICK_SEEDS: u64 = 3;
+pub const QUICK_SEEDS: u64 = 3;
 
 /// Otherwise, this many failures with the fault must precede any failure without it.
 const FAILURES: u64 = 6;

@@ -14,20 +14,21 @@ const TOLERATED: Observation = Observation::Tolerated(PASS);
 ///
 /// `.` passes, and `,` too but is reported together with the previous test. `r` passes under
 /// another name, `s` is skipped and `_` is not reported. `F` fails an assertion, `E` has a
-/// connection error, and `P` fails without a message.
+/// connection error, `B` has both, and `P` fails without a message.
 fn start(text: &str) -> Start {
     let (tests, code) = text.split_at(text.len() - 1);
     let report = |(index, letter): (usize, char)| {
         let (status, message) = match letter {
             '_' => return None,
             'F' => (Status::Failed, Message::Other),
-            'E' => (Status::Failed, Message::ConnectionError),
+            'E' | 'B' => (Status::Failed, Message::ConnectionError),
             'P' => (Status::Failed, Message::None),
             's' => (Status::Skipped, Message::None),
             _ => (Status::Passed, Message::None),
         };
         let name = if letter == 'r' { "renamed".to_owned() } else { index.to_string() };
-        Some(Report { name, status, message, follows_request: letter != ',' })
+        let assertions = Vec::from_iter("FB".contains(letter).then(|| "equal".to_owned()));
+        Some(Report { name, status, message, assertions, follows_request: letter != ',' })
     };
     Start::new(tests.char_indices().filter_map(report).collect(), code == "0", Message::Other)
 }
@@ -44,6 +45,7 @@ fn lost_response(baseline: &str, test: usize) -> Fault {
         has_hit: true,
         is_displaced: false,
         loses_response: true,
+        is_resent: false,
     }
 }
 
@@ -93,6 +95,25 @@ fn a_single_fault_is_judged_by_the_whole_suite() {
     ] {
         let expected = Judgement { observation, witness: tests(witness).pop() };
         assert_eq!(compare(baseline, &[lost_response(baseline, test)], lost, refused), [expected], "{what}");
+    }
+}
+
+#[test]
+fn an_assertion_that_only_a_lost_response_fails_is_evidence_despite_an_error() {
+    for (lost, refused, resent, given_up, witness) in [
+        ("B.1", "E.1", Failed, Unclear, "0"),
+        ("F.1", "E.1", Failed, Unclear, "0"),
+        ("B.1", "B.1", ErrorReached, ErrorReached, "0"),
+        ("E.1", "B.1", ErrorReached, ErrorReached, "0"),
+        ("F.1", "P.1", Unclear, Unclear, "0"),
+        ("B.1", "-", ErrorReached, ErrorReached, "0"),
+        ("EF1", "E.1", Failed, ErrorReached, "1"),
+        ("EF1", "EF1", ErrorReached, ErrorReached, "0"),
+        ("EE1", "E.1", ErrorReached, ErrorReached, "0"),
+    ] {
+        let judge = |is_resent| compare("..0", &[Fault { is_resent, ..lost_response("..0", 0) }], lost, refused);
+        assert_eq!(judge(true), [Judgement { observation: resent, witness: tests(witness).pop() }], "{lost} {refused}");
+        assert_eq!(judge(false)[0].observation, given_up, "{lost} {refused}");
     }
 }
 

@@ -198,6 +198,7 @@ impl Sandbox {
             self.write(crate::STOP_FAULTS, &voidstar::stop_faults())?;
             set_mode(&self.host_path(crate::STOP_FAULTS), 0o755)?;
         }
+        config.container.files.iter().try_for_each(|(path, content)| self.write(path, content.as_bytes()))?;
         for (link, target) in PROC_LINKS {
             symlink(target, self.unlink(link)?)?;
         }

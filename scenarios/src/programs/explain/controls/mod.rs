@@ -31,9 +31,9 @@ pub(in crate::programs) fn apply<'a>(
     program: &'a Program,
     setting: Setting<'a>,
     outcome: &'a mut Outcome<AnyService>,
-    RunControl { execute, is_saved_case }: RunControl<'_>,
+    RunControl { execute, is_saved_case, recorded_cause }: RunControl<'_>,
 ) -> Result<Option<&'static str>, Cancelled> {
-    let run_control = RunControl { execute, is_saved_case };
+    let run_control = RunControl { execute, is_saved_case, recorded_cause };
     let has_passed = outcome.run.verdict == Verdict::Pass;
     let mut run = Examination { program, setting, outcome, run_control };
     if has_passed {
@@ -62,12 +62,12 @@ impl Examination<'_> {
     fn execute_reviewed(&mut self, plan: &Plan, args: &Args) -> Result<Outcome<AnyService>, Cancelled> {
         let mut outcome = self.execute(plan.clone(), args.clone())?;
         if outcome.run.verdict == Verdict::Pass {
-            let RunControl { execute, is_saved_case } = &mut self.run_control;
+            let RunControl { execute, is_saved_case, recorded_cause } = &mut self.run_control;
             pass::review(&mut Examination {
                 program: self.program,
                 setting: Setting { plan, args, ..self.setting },
                 outcome: &mut outcome,
-                run_control: RunControl { execute, is_saved_case: *is_saved_case },
+                run_control: RunControl { execute, is_saved_case: *is_saved_case, recorded_cause: *recorded_cause },
             })?;
         }
         Ok(outcome)

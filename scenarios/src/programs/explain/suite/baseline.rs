@@ -137,6 +137,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     Ok(RequestReport {
         sites,
         observations: Vec::new(),
+        failures: Vec::new(),
         cleared: start.passing(),
         baseline: Some(start),
         writers: races::writers(run, observed),

@@ -3,19 +3,18 @@
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::protocol::internal::{RemarkClass, RequestSelector};
 use shaketable_verdicts::Step;
+use shaketable_verdicts::suite::Baseline;
 use shaketable_verdicts::suite::comparison::{Comparison, Control, Fault, Judgement};
-use shaketable_verdicts::suite::{Baseline, Test};
 use shaketable_verdicts::trials::Observation;
 
-use super::Finding;
-use super::repetition::{Candidate, repeat};
+use super::finding::FailedTest;
+use super::repetition::{generalize, repeat};
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::is_under_review;
-use crate::programs::machine::payloads;
 use crate::programs::machine::suite::{Attempt, Observed};
-use crate::programs::machine::traffic::{EXCHANGE, Hit};
+use crate::programs::machine::traffic::Hit;
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{LOSE_RESPONSE, Occasion, REFUSE_REQUEST, RequestReport, SuiteCause};
+use crate::runtime::requests::{LOSE_RESPONSE, REFUSE_REQUEST, RequestReport, SuiteCause};
 use crate::runtime::story::extend_lead;
 
 /// Judges each fault that selects a request, and reports the worst finding.
@@ -57,10 +56,8 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         let confirms = !run.run_control.is_saved_case && !run.is_suite_disabled();
         for (index, Judgement { observation, witness }) in judgements.iter_mut().enumerate().filter(|_| confirms) {
             if let (Observation::Failed, Some(witness), Some(hit)) = (*observation, witness, hits[index]) {
-                let (caller, title) = (&faults[index].tests[0], &attempt.titled(witness));
-                let namesakes = calm.failures_titled(title);
-                *observation =
-                    repeat(run, Candidate { baseline, witness, title, namesakes, caller, hit, requests: &requests })?;
+                let failed = FailedTest::new(comparison, attempt, index, witness, hit);
+                *observation = repeat(run, failed.candidate(baseline, &calm, &requests))?;
                 if *observation == Observation::Flaky {
                     met_flaky.push(index);
                     without_faults.exclude(witness);
@@ -86,19 +83,42 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     let first = |wanted: Observation| observations.iter().position(|observation| *observation == wanted);
     let unclear = || first(Observation::Unclear).filter(|_| is_under_review(run.setting.args));
     let reported = first(Observation::Failed).or_else(unclear);
-    if let Some(index) = reported {
-        let hit = hits[index].expect("only a fault that has hit can fail a test");
-        let has_control = comparison.refusal(index).is_some();
-        let mut finding = describe(run, attempt, (&faults[index], hit), &judgements[index], has_control);
-        extend_lead(&mut finding.story, observed.errors.after_test(hit.after_test.as_deref()));
+    let failed_test = |index: usize| {
+        Some(FailedTest::new(comparison, attempt, index, judgements[index].witness.as_ref()?, hits[index]?))
+    };
+    if let Some(index) = reported.filter(|_| !run.is_suite_disabled()) {
+        let failed = failed_test(index).expect("only a fault that has hit can fail a test");
+        let (is_unclear, has_control) =
+            (observations[index] == Observation::Unclear, comparison.refusal(index).is_some());
+        let mut finding = failed.describe(run, is_unclear, has_control);
+        if attempt.has_details && !is_unclear {
+            let mut identity = failed.identity();
+            if !is_recorded(run, &identity.add_to(&finding.cause)) {
+                generalize(run, failed.candidate(comparison.baseline, &calm, &requests), &mut identity)?;
+            }
+            finding.cause = identity.add_to(&finding.cause);
+        }
+        extend_lead(&mut finding.story, observed.errors.after_test(failed.hit.after_test.as_deref()));
         run.report_finding(finding);
     }
+    let fingerprint = |(index, observation): (usize, &Observation)| {
+        let has_failed = attempt.has_details && *observation == Observation::Failed;
+        Some(has_failed.then(|| failed_test(index))??.identity().fingerprint())
+    };
+    let failures = observations.iter().enumerate().map(fingerprint).collect();
     let is_harmless = |it: &Observation| matches!(it, Observation::Tolerated(_) | Observation::ErrorReached);
     let mut cleared = if observations.iter().any(is_harmless) { without_faults.passing() } else { Vec::new() };
     for doubtful in judgements.iter().filter(|judgement| !is_harmless(&judgement.observation)) {
         cleared.retain(|test| Some(test) != doubtful.witness.as_ref());
     }
-    Ok(RequestReport { observations, cleared, ..RequestReport::default() })
+    Ok(RequestReport { observations, failures, cleared, ..RequestReport::default() })
+}
+
+/// Returns whether a saved case has this request and this message, so that neither has a value.
+fn is_recorded(run: &Examination<'_>, cause: &SuiteCause) -> bool {
+    let recorded = run.run_control.recorded_cause.and_then(SuiteCause::read);
+    recorded
+        .is_some_and(|it| (&it.occasion, &it.variant, &it.message) == (&cause.occasion, &cause.variant, &cause.message))
 }
 
 /// Withdraws the evidence of a run whose fault has ended the suite before any result. For a saved
@@ -127,10 +147,8 @@ fn faults_of<'a>(
         let hit = observed.requests.hits.iter().find(|hit| hit.fault == number && fault.acted > 0);
         let after_test = hit.map(|hit| hit.after_test.clone().unwrap_or_default()).or(selector.after_test);
         let tests = after_test.map(|name| baseline.tests_after(&name)).unwrap_or_default();
-        Some((
-            Fault { tests, has_hit: hit.is_some(), is_displaced: false, loses_response: fault.kind == LOSE_RESPONSE },
-            hit,
-        ))
+        let (loses_response, is_resent) = (fault.kind == LOSE_RESPONSE, hit.is_some_and(Hit::is_resent));
+        Some((Fault { tests, has_hit: hit.is_some(), is_displaced: false, loses_response, is_resent }, hit))
     };
     applied.iter().enumerate().filter_map(convert).unzip()
 }
@@ -151,56 +169,4 @@ impl Examination<'_> {
         let hits = hits.iter().map(|hit| hit.is_some_and(is_refused)).collect();
         Ok((Control { start: attempt.as_ref().map(Attempt::start), hits }, attempt))
     }
-}
-
-fn describe(
-    run: &Examination<'_>,
-    attempt: &Attempt,
-    (fault, hit): (&Fault, &Hit),
-    judgement: &Judgement,
-    has_control: bool,
-) -> Finding {
-    let test = judgement.witness.as_ref().expect("a finding has its failed test");
-    let (failure, is_unclear) = (attempt.failure(test), judgement.observation == Observation::Unclear);
-    let occasion = if fault.loses_response { Occasion::LostResponse } else { Occasion::Refusal }(hit.kind.clone());
-    let is_indirect = *test != Test::Whole && !fault.tests.contains(test);
-    let cause = SuiteCause { test: attempt.titled(test), occasion, is_indirect };
-    let mut story = vec![match (has_control, is_unclear) {
-        (true, true) if is_indirect => format!("{cause}, and the suite also fails when the request is refused"),
-        (true, true) => format!("{cause}, and also when the request is refused"),
-        (true, false) => format!("{cause}, and passes when the request is refused"),
-        (false, _) => cause.to_string(),
-    }];
-    story.extend(failure.message().map(|message| format!("its message: {message}")));
-    let [caller, server] = [hit.route.0, hit.route.1].map(|end| run.program.name(end.index(), run.setting.plan.nodes));
-    story.push(format!("request from {caller} to {server}: {}", shown(&hit.exchange.request)));
-    story.extend(hit.exchange.response.iter().map(|response| format!("lost response: {}", shown(&response.text))));
-    story.extend(describe_resend(hit));
-    if is_unclear {
-        story.push("this is no connection error, so check how the code handles the error".to_owned());
-    }
-    story.push(String::new());
-    story.extend(failure.story());
-    Finding { is_unclear, cause, story, after: attempt.end_of(test) }
-}
-
-/// A server that has forgotten a script rejects the first resend.
-fn describe_resend(hit: &Hit) -> Vec<String> {
-    let answered = || hit.followers.iter().filter(|other| other.response.as_ref().is_some_and(|it| !it.is_error));
-    let same = hit.followers.iter().find(|other| other.content == hit.exchange.content);
-    let (label, follower) = match (same, answered().next()) {
-        (Some(same), _) => ("sent again", same),
-        // Sequence numbers or encryption can hide a resend.
-        (None, _) if hit.kind == EXCHANGE => {
-            return vec!["the protocol is not decoded; the page shows its packets".to_owned()];
-        }
-        (None, Some(similar)) => ("next request of this kind", similar),
-        (None, None) => return vec!["the request is not sent again".to_owned()],
-    };
-    let response = follower.response.as_ref().map_or("none", |response| shown(&response.text));
-    vec![format!("{label}: {}", shown(&follower.request)), format!("its response: {response}")]
-}
-
-fn shown(payload: &str) -> &str {
-    if payloads::are_omitted() { "(omitted)" } else { payload }
 }

@@ -6,6 +6,7 @@ use regex_lite::Regex;
 use shaketable_sim::time::Span;
 use shaketable_verdicts::suite::{Message, Report, Start, Test};
 
+use crate::programs::explain::cause::template;
 use crate::programs::machine::diagnosis::message;
 use crate::programs::machine::suite::{Attempt, TestResult};
 
@@ -27,6 +28,12 @@ static CONNECTION_ERROR: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&phrases.join("|")).expect("the pattern is valid")
 });
 
+/// How assertion libraries report a failure.
+static ASSERTION: LazyLock<Regex> = LazyLock::new(|| {
+    let phrases = r"Assertion\w*Error|Not equal|(?i:\b(?:assert(?:ion|ing)?|expect(?:ed)?|want)\b)";
+    Regex::new(phrases).expect("the pattern is valid")
+});
+
 /// The lines of TAP that say nothing about a failure: the plan, and the class of an assertion.
 static TAP_SYNTAX: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^\s*(?:1\.\.\d+|name: '?AssertionError'?)\s*$").expect("the pattern is valid"));
@@ -34,13 +41,23 @@ static TAP_SYNTAX: LazyLock<Regex> =
 impl Attempt {
     /// Returns the facts that the verdicts need.
     pub(super) fn start(&self) -> Start {
-        let report = |result: &TestResult| Report {
+        let assertions = |result| match self.has_details {
+            true => self.failure_in(result).assertions().into_iter().map(template).collect(),
+            false => Vec::new(),
+        };
+        let report = |result| self.report(result, assertions(Some(result)));
+        Start::new(self.results.iter().map(report).collect(), self.has_succeeded, self.failure_in(None).class())
+            .with_last_assertions(assertions(None))
+    }
+
+    fn report(&self, result: &TestResult, assertions: Vec<String>) -> Report {
+        Report {
             name: result.name.clone(),
             status: result.status,
             message: self.failure_in(Some(result)).class(),
+            assertions,
             follows_request: result.follows_request,
-        };
-        Start::new(self.results.iter().map(report).collect(), self.has_succeeded, self.failure_in(None).class())
+        }
     }
 
     fn result(&self, test: &Test) -> Option<&TestResult> {
@@ -88,6 +105,20 @@ impl Failure<'_> {
         }
     }
 
+    /// Returns the lines that report a failed assertion, unless they quote a connection error.
+    pub(super) fn assertions(&self) -> Vec<&str> {
+        // RSpec quotes the source code after this heading.
+        let is_own = |line: &&str| !CONNECTION_ERROR.is_match(line) && !line.contains("Failure/Error:");
+        let lines = if self.expiry.is_some() { Vec::new() } else { self.lines() };
+        message::statements(&lines).filter(|line| ASSERTION.is_match(line)).filter(is_own).map(str::trim).collect()
+    }
+
+    /// Masks the values in one of its messages.
+    pub(super) fn masked(&self, message: &str) -> String {
+        let lines = self.lines();
+        message::masked(message, &lines[..lines.iter().rposition(|line| line.contains(message)).unwrap_or(0)])
+    }
+
     pub(super) fn message(&self) -> Option<String> {
         match self.expiry {
             Some(why) => Some(format!("the suite was killed, because {why}")),
@@ -119,6 +150,19 @@ mod tests {
             let failure = Failure { lines: &report, expiry: None };
             assert_eq!((failure.message().as_deref(), failure.class()), (Some(message), Message::ConnectionError));
         }
+    }
+
+    #[test]
+    fn neither_source_code_nor_a_connection_error_is_an_assertion() {
+        let report = [
+            "Unhandled error. (Error: read ECONNRESET",
+            "  > 15 |   expect(count).toBe(1);",
+            "Failure/Error: expect(queue.size).to eq 1",
+            "AssertionError: expected no error, got connection reset",
+            "Tests: 3, Assertions: 2",
+            "  Expected: 1",
+        ];
+        assert_eq!(Failure { lines: &report.map(String::from), expiry: None }.assertions(), ["Expected: 1"]);
     }
 
     #[test]

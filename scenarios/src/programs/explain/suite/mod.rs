@@ -2,15 +2,18 @@
 //!
 //! - `baseline` is the run without faults.
 //! - `comparison` handles faults at requests, and `recovery` all others.
+//! - `finding` describes the failure of a comparison.
 //! - `repetition` confirms the failure of a comparison with other seeds.
-//! - `failure` reads a test's result, and its message.
+//! - `failure` reads a test's result and its message, and `identity` tells two failures apart.
 //! - `flaky` looks for failures without faults, and `unnamed` identifies the tests of progress
 //!   marks.
 
 mod baseline;
 mod comparison;
 mod failure;
+mod finding;
 mod flaky;
+mod identity;
 mod recovery;
 mod repetition;
 mod unnamed;

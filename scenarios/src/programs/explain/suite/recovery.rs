@@ -67,7 +67,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
 
 fn describe(last: &Attempt, test: Test, others: u64, reason: Reason) -> Finding {
     let (failure, after) = (last.failure(&test), last.end_of(&test));
-    let cause = SuiteCause { test, occasion: Occasion::AfterHeal { others }, is_indirect: false };
+    let cause = SuiteCause::new(test, Occasion::AfterHeal { others }, false);
     let mut story = vec![format!("{cause}, and passes without the faults")];
     story.extend(failure.message().map(|message| format!("its message: {message}")));
     story.push(String::from(match reason {

@@ -6,9 +6,10 @@ use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::internal::RequestSelector;
 use shaketable_sim::rng::Seed;
 use shaketable_verdicts::Step;
-use shaketable_verdicts::suite::{Baseline, Repeat, Repeated, Repetition, Start, Status, Test};
+use shaketable_verdicts::suite::{Baseline, QUICK_SEEDS, Repeat, Repeated, Repetition, Start, Status, Test};
 use shaketable_verdicts::trials::Observation;
 
+use super::identity::{Identity, Words};
 use crate::programs::explain::controls::Examination;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::{Hit, RequestLog};
@@ -17,7 +18,7 @@ use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{RequestShape, RequestSite, subject};
 
-/// A test that has failed after a lost response, and has passed with a refusal.
+/// A test that has failed after a lost response, but not in that way with a refusal.
 #[derive(Clone, Copy)]
 pub(super) struct Candidate<'a> {
     pub(super) baseline: Baseline<'a>,
@@ -30,6 +31,8 @@ pub(super) struct Candidate<'a> {
     /// The test that has made the request.
     pub(super) caller: &'a Test,
     pub(super) hit: &'a Hit,
+    /// The assertion that must fail again, if a refusal fails the test too.
+    pub(super) assertion: Option<&'a Words>,
     /// Those of the same seed without faults.
     pub(super) requests: &'a RequestLog,
 }
@@ -47,12 +50,12 @@ fn last_nth<'a>(writes: impl Iterator<Item = &'a RequestSite>, kind: &str) -> u6
 
 /// Returns what the failure of a candidate means.
 pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Result<Observation, Cancelled> {
-    let Candidate { baseline, witness, title, .. } = candidate;
+    let Candidate { baseline, title, .. } = candidate;
     // Seeds that differ only in their low bits share their start-up.
     let own = run.setting.seed.0;
     let seed = |round: u64| Seed(own ^ round);
     let (whole, mut calm) = (run.args(), None);
-    let alone = with_only_test(&whole, witness).filter(|_| candidate.is_direct());
+    let alone = candidate.alone(&whole);
     let args = |is_alone: bool| alone.as_ref().filter(|_| is_alone).unwrap_or(&whole).clone();
     let mut repetition = if alone.is_some() { Repetition::alone() } else { Repetition::default() };
     loop {
@@ -64,7 +67,7 @@ pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Res
             }
             Step::Run(Repeat { round, with_fault: true, is_alone }) => repetition.record(match &calm {
                 Some((other, requests)) => {
-                    candidate.fails_again(run, args(is_alone), seed(round), &other.start(), requests)?
+                    candidate.fails_again(run, args(is_alone), seed(round), &other.start(), requests)?.is_some()
                 }
                 None => false,
             }),
@@ -83,7 +86,49 @@ pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Res
     }
 }
 
+/// Drops the parts of an identity that vary between seeds. After [`repeat`], it needs no new run.
+pub(super) fn generalize(
+    run: &mut Examination<'_>,
+    candidate: Candidate<'_>,
+    identity: &mut Identity,
+) -> Result<(), Cancelled> {
+    let alone = candidate.alone(&run.args()).map(|args| (args, true));
+    for (args, is_alone) in alone.into_iter().chain([(run.args(), false)]) {
+        let mut recurrences = Vec::new();
+        for round in 1..=QUICK_SEEDS {
+            let seed = Seed(run.setting.seed.0 ^ round);
+            let calm = suite_of(&run.execute_seed(run.baseline_plan(), args.clone(), seed)?);
+            let calm = calm.map(|(calm, requests)| (calm.start(), requests, calm));
+            let recurrence =
+                match calm.filter(|(start, _, calm)| !candidate.has_failed(start, candidate.baseline, calm)) {
+                    Some((start, requests, _)) => candidate.fails_again(run, args.clone(), seed, &start, &requests)?,
+                    None => None,
+                };
+            if is_alone && recurrence.is_none() {
+                break;
+            }
+            recurrences.extend(recurrence);
+        }
+        if !is_alone || recurrences.len() as u64 == QUICK_SEEDS {
+            recurrences.iter().for_each(|Recurrence { hits, messages }| identity.generalize(hits, messages));
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// The failure of a candidate in another seed.
+struct Recurrence {
+    hits: Vec<Hit>,
+    messages: Vec<Words>,
+}
+
 impl Candidate<'_> {
+    /// Returns the arguments with which the failed test runs alone, if it can.
+    fn alone(self, whole: &Args) -> Option<Args> {
+        with_only_test(whole, self.witness).filter(|_| self.is_direct())
+    }
+
     /// Returns whether the failed test may have made the request itself.
     fn is_direct(self) -> bool {
         self.baseline.tests_after(self.hit.after_test.as_deref().unwrap_or_default()).contains(self.witness)
@@ -97,7 +142,7 @@ impl Candidate<'_> {
         seed: Seed,
         calm: &Start,
         requests: &RequestLog,
-    ) -> Result<bool, Cancelled> {
+    ) -> Result<Option<Recurrence>, Cancelled> {
         let mut plan = run.with_injected_faults();
         let of_test = plan.faults.get_mut(self.hit.fault).filter(|fault| fault.args.get("after-test").is_some());
         if let Some(fault) = of_test {
@@ -109,7 +154,29 @@ impl Candidate<'_> {
             plan.faults.append(&mut alike);
         }
         let outcome = run.execute_seed(plan, args, seed)?;
-        Ok(suite_of(&outcome).is_some_and(|(other, _)| self.has_failed(calm, Baseline(calm), &other)))
+        let failed = suite_of(&outcome).filter(|(other, _)| self.has_failed(calm, Baseline(calm), other));
+        let recurrence =
+            failed.map(|(other, log)| Recurrence { hits: log.hits, messages: self.messages(calm, &other) });
+        let has_assertion = |own: &Words, it: &Recurrence| it.messages.iter().any(|it| own.differences(it).is_some());
+        Ok(recurrence.filter(|recurrence| self.assertion.is_none_or(|own| has_assertion(own, recurrence))))
+    }
+
+    /// Returns the message of the test in another seed, or its assertions if one of those counts.
+    fn messages(self, calm: &Start, other: &Attempt) -> Vec<Words> {
+        let counterpart = self.baseline.counterpart(self.witness, calm);
+        let mut tests = other.start().with_status(Status::Failed);
+        tests.retain(|test| match self.title == self.witness {
+            true => *test == counterpart || (test.is_unnamed() && counterpart.is_unnamed()),
+            false => other.titled(test) == *self.title,
+        });
+        tests.extend(tests.is_empty().then_some(counterpart));
+        let of_test = |test: &Test| {
+            let failure = other.failure(test);
+            let message = failure.message();
+            let all = if self.assertion.is_some() { failure.assertions() } else { Vec::from_iter(message.as_deref()) };
+            Vec::from_iter(all.into_iter().map(|message| Words::of(&failure, message)))
+        };
+        tests.iter().flat_map(of_test).collect()
     }
 
     /// Returns whether the test has failed in another seed. `calm` is that seed without faults.

@@ -57,6 +57,9 @@ impl Config {
         });
         hardware.container.follows_progress =
             self.is_client(machine) && self.program.has_suite_with(Feature::ProgressMarks);
+        if self.is_client(machine) {
+            hardware.container.files = crate::programs::machine::suite::hooks::files(&self.program);
+        }
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
         hardware.container.process.starts_fresh = self.program.model.has(Feature::FreshContainers)

@@ -62,15 +62,20 @@ static BARE_ASSERTION: LazyLock<Regex> =
 /// Returns the message, with `*` for the values that may differ between runs.
 pub(in crate::programs) fn of_test(output: &[&str], model: ExecutionModel) -> Option<String> {
     let (index, message) = find(output, model)?;
-    let mut source = output[..index].iter().rev().map(|line| line.trim_start_matches(['>', ' ']));
+    Some(masked(&message, &output[..index]))
+}
+
+/// Masks the values in a message. `before` is the output that precedes it.
+pub(in crate::programs) fn masked(message: &str, before: &[&str]) -> String {
+    let mut source = before.iter().rev().map(|line| line.trim_start_matches(['>', ' ']));
     if BARE_ASSERTION.is_match(message.trim())
         && let Some(statement) = source.find(|line| line.starts_with("assert "))
     {
-        return Some(statement.to_owned());
+        return statement.to_owned();
     }
     let message = LITERAL.replace_all(message.trim(), "*");
-    let masked = output[..index].iter().rev().find_map(|line| mask_by_source(&message, line));
-    Some(masked.unwrap_or_else(|| message.into_owned()))
+    let masked = before.iter().rev().find_map(|line| mask_by_source(&message, line));
+    masked.unwrap_or_else(|| message.into_owned())
 }
 
 /// Returns the message as the test printed it.

@@ -10,6 +10,7 @@ use shaketable_sim::digest::digest_of;
 
 use super::Effect;
 use super::sql::{self, has_value};
+pub(in crate::programs) use crate::runtime::requests::EXCHANGE;
 
 /// The commands of Redis that read, or that only change their connection.
 #[rustfmt::skip]
@@ -32,9 +33,6 @@ const GRPC_READS: [&str; 10] =
 
 /// The length of a script or of its hash that identifies it.
 const SCRIPT_ID: usize = 48;
-
-/// The kind of all requests in a protocol that is not decoded.
-pub(in crate::programs) const EXCHANGE: &str = "exchange";
 
 /// A request without its values.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

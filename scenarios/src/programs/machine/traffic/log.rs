@@ -17,6 +17,9 @@ const MAX_WRITES: usize = 20_000;
 /// The most requests after a hit that are examined for its resend.
 const MAX_FOLLOWERS: usize = 8;
 
+/// The most requests of one pipeline that are examined for their resends.
+const MAX_PIPELINE: usize = 64;
+
 /// The machines of a caller and of a server.
 pub(in crate::programs) type Route = (NodeId, NodeId);
 
@@ -30,6 +33,14 @@ pub(in crate::programs) struct Exchange {
     /// Equal for a request and its resend.
     pub(in crate::programs) content: u64,
     pub(in crate::programs) response: Option<Decoded>,
+    /// As its response has corrected it.
+    pub(in crate::programs) class: Class,
+}
+
+impl Exchange {
+    fn new(key: RequestKey, text: &str, class: &Class) -> Exchange {
+        Exchange { key, request: text.to_owned(), content: class.content, response: None, class: class.clone() }
+    }
 }
 
 /// A request that a fault has selected.
@@ -45,6 +56,45 @@ pub(in crate::programs) struct Hit {
     pub(in crate::programs) context: u64,
     /// The next requests of its kind, which include any resend.
     pub(in crate::programs) followers: Vec<Exchange>,
+    /// In a suite: the requests of its connection since that was last idle, each with its resend.
+    pipeline: Vec<(Exchange, Option<Exchange>)>,
+}
+
+impl Hit {
+    /// Returns each write that was resent together with this one, which is among them, and its
+    /// resend. It is empty unless there are several.
+    pub(in crate::programs) fn resent_together(&self) -> Vec<(&Exchange, &Exchange)> {
+        let writes = self.pipeline.iter().filter(|(first, _)| first.class.effect != Effect::None);
+        let resent = Vec::from_iter(writes.filter_map(|(first, again)| Some((first, again.as_ref()?))));
+        let has_own = resent.iter().any(|(first, _)| first.key == self.exchange.key);
+        if has_own && resent.len() > 1 { resent } else { Vec::new() }
+    }
+
+    pub(in crate::programs) fn is_resent(&self) -> bool {
+        // A client that has reconnected may send a script instead of its hash.
+        let is_same = |other: &Exchange| other.content == self.exchange.content || other.class.kind != self.kind;
+        self.followers.iter().any(is_same) || !self.resent_together().is_empty()
+    }
+
+    fn on_request(&mut self, exchange: &Exchange) {
+        // The rest of a pipeline precedes the reset, and so is no reaction to it.
+        if exchange.key.0 == self.exchange.key.0 {
+            self.pipeline.extend((self.pipeline.len() < 2 * MAX_PIPELINE).then(|| (exchange.clone(), None)));
+            return;
+        }
+        if self.followers.len() < MAX_FOLLOWERS && is_related(&self.kind, &exchange.class.kind) {
+            self.followers.push(exchange.clone());
+        }
+        let mut members = self.pipeline.iter_mut();
+        if let Some((_, again)) = members.find(|(first, again)| again.is_none() && first.content == exchange.content) {
+            *again = Some(exchange.clone());
+        }
+    }
+
+    fn exchanges(&mut self) -> impl Iterator<Item = &mut Exchange> {
+        let pipeline = self.pipeline.iter_mut().flat_map(|(first, again)| again.iter_mut().chain([first]));
+        self.followers.iter_mut().chain([&mut self.exchange]).chain(pipeline)
+    }
 }
 
 #[derive(Clone, Default)]
@@ -69,6 +119,8 @@ pub(in crate::programs) struct RequestLog {
     after_test: Option<String>,
     /// The number of requests of each kind in the current test, and their digest.
     counts: BTreeMap<(Route, String), (u64, u64)>,
+    /// The latest requests of each busy connection in the current test, by its serial number.
+    pipelines: BTreeMap<u64, Vec<Exchange>>,
     /// The shapes in `writes`, if there is no suite.
     shapes: BTreeSet<RequestShape>,
     /// The requests without a response, each with its test, its number and its context.
@@ -89,6 +141,7 @@ impl RequestLog {
     pub(in crate::programs) fn on_test_boundary(&mut self, after_test: &str) {
         self.after_test = Some(after_test.to_owned());
         self.counts.clear();
+        self.pipelines.clear();
     }
 
     pub(in crate::programs) fn on_data(&mut self, route: Route, protocol: Option<&'static str>) {
@@ -97,11 +150,11 @@ impl RequestLog {
 
     pub(in crate::programs) fn on_request(&mut self, route: Route, key: RequestKey, text: &str, class: &Class) {
         let current_hits = self.hits.iter_mut().rev().take_while(|hit| hit.after_test == self.after_test);
-        for hit in current_hits.filter(|hit| hit.route == route && is_related(&hit.kind, &class.kind)) {
-            // The rest of a pipeline precedes the reset, and so is no reaction to it.
-            if hit.followers.len() < MAX_FOLLOWERS && hit.exchange.key.0 != key.0 {
-                hit.followers.push(Exchange { key, request: text.to_owned(), content: class.content, response: None });
-            }
+        current_hits.filter(|hit| hit.route == route).for_each(|hit| hit.on_request(&Exchange::new(key, text, class)));
+        if self.after_test.is_some() && self.pipelines.len() < MAX_WRITES {
+            let pipeline = self.pipelines.entry(key.0).or_default();
+            pipeline.push(Exchange::new(key, text, class));
+            pipeline.drain(..pipeline.len().saturating_sub(MAX_PIPELINE));
         }
         if self.is_closed || self.writes.len().max(self.counts.len()).max(self.unanswered.len()) >= MAX_WRITES {
             return;
@@ -130,7 +183,8 @@ impl RequestLog {
             if after_test.is_some() || self.shapes.insert(shape.clone()) {
                 self.contexts.insert(context);
                 self.contents.push(class.content);
-                self.writes.push((RequestSite { shape, after_test, nth, is_migration: false }, class.effect));
+                self.writes
+                    .push((RequestSite { shape, after_test, nth, is_migration: false, failure: None }, class.effect));
             }
         }
     }
@@ -144,9 +198,13 @@ impl RequestLog {
     ) {
         self.note_effect(route, key, class);
         let current_hits = self.hits.iter_mut().rev().take_while(|hit| hit.after_test == self.after_test);
-        let exchanges = current_hits.flat_map(|hit| hit.followers.iter_mut().chain([&mut hit.exchange]));
+        let exchanges =
+            current_hits.flat_map(Hit::exchanges).chain(self.pipelines.get_mut(&key.0).into_iter().flatten());
         for exchange in exchanges.filter(|exchange| exchange.key == key) {
-            exchange.response = Some(response.clone());
+            (exchange.response, exchange.class) = (Some(response.clone()), class.clone());
+        }
+        if self.pipelines.get(&key.0).and_then(|pipeline| pipeline.last()).is_some_and(|last| last.key == key) {
+            self.pipelines.remove(&key.0);
         }
     }
 
@@ -158,9 +216,10 @@ impl RequestLog {
         text: &str,
         class: &Class,
     ) {
-        let exchange = Exchange { key, request: text.to_owned(), content: class.content, response: None };
+        let exchange = Exchange::new(key, text, class);
+        let pipeline = self.pipelines.get(&key.0).into_iter().flatten().map(|first| (first.clone(), None)).collect();
         let (kind, after_test) = (class.kind.clone(), self.after_test.clone());
         let context = self.unanswered.get(&key).map_or(0, |(.., context)| *context);
-        self.hits.push(Hit { fault, route, kind, after_test, exchange, context, followers: Vec::new() });
+        self.hits.push(Hit { fault, route, kind, after_test, exchange, context, followers: Vec::new(), pipeline });
     }
 }

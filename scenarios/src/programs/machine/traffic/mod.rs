@@ -16,7 +16,7 @@ mod tests;
 pub(super) use conversation::{Conversation, Login, Messages};
 pub(in crate::programs) use effect::Effect;
 pub(in crate::programs) use kinds::EXCHANGE;
-pub(in crate::programs) use log::{Hit, RequestLog};
+pub(in crate::programs) use log::{Exchange, Hit, RequestLog};
 pub(super) use log::{RequestKey, Route};
 pub(in crate::programs) use responses::{DATA, Responses, Results, Series};
 pub(super) use sql::without_literals;

@@ -2,8 +2,10 @@
 //!
 //! It knows pytest, unittest, `go test`, TAP, Jest, Vitest and `cargo test`. A runner is not
 //! detected: every line is compared with the forms of all of them, so a script can run several.
-//! `marks` reads the runners that print one character for each test.
+//! `marks` reads the runners that print one character for each test, and `early` those that
+//! report late.
 
+mod early;
 mod marks;
 
 use std::collections::BTreeMap;
@@ -17,6 +19,7 @@ use shaketable_verdicts::suite::Status;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
+use early::Early;
 use marks::Marks;
 
 /// The most lines of one failure that are kept, from its start and from its end. Some runners begin
@@ -135,6 +138,7 @@ enum Destination {
     Nothing,
     Section(String),
     LastResult,
+    EarlyResult(usize),
 }
 
 /// Reads the output of one start of a suite.
@@ -152,6 +156,8 @@ pub(super) struct Reader {
     /// Whether Node.js has begun to list its failed tests again.
     is_repeating: bool,
     reads_marks: bool,
+    reads_subtests: bool,
+    early: Early,
     marks: Marks,
     /// Whether the totals of a runner with marks have counted a failure.
     pub(super) has_counted_failure: bool,
@@ -165,6 +171,7 @@ impl Reader {
         let is_in_place = is_on_host && program.model.has(Feature::ProjectInPlace);
         Reader {
             reads_marks: program.model.has(Feature::ProgressMarks),
+            reads_subtests: program.model.has(Feature::StreamedResults),
             project: is_in_place.then(|| format!("{}/", program.paths.top().display())),
             ..Reader::default()
         }
@@ -187,19 +194,36 @@ impl Reader {
     pub(super) fn read(&mut self, line: &str, after: Span) -> Option<&str> {
         let line = printable(line.trim_end_matches('\r'));
         self.is_repeating |= line == "✖ failing tests:";
+        let known = self.results.len();
+        if self.read_hook(&line, after) {
+            self.marks.on_named_result();
+            return self.results[known..].last().map(|result| &*result.name);
+        }
         let Some((name, status)) = self.result(&line) else {
             self.add_to_sections(&line);
+            if self.reads_subtests {
+                self.follow_subtests(&line, after);
+            }
+            if self.results.len() > known {
+                return self.results.last().map(|result| &*result.name);
+            }
             return if self.reads_marks { self.read_beside_marks(&line, after) } else { None };
         };
         self.marks.on_named_result();
         self.started = None;
+        let early = self.early.on_report(&name);
         self.destination = match status {
             Status::Failed if self.is_repeating || self.sections.contains_key(&name) => {
                 Destination::Section(name.clone())
             }
-            Status::Failed => Destination::LastResult,
+            Status::Failed => early.map_or(Destination::LastResult, Destination::EarlyResult),
             Status::Passed | Status::Skipped => Destination::Nothing,
         };
+        if let Some(result) = early.and_then(|index| self.results.get_mut(index)) {
+            result.status = status;
+            self.tail.clear();
+            return None;
+        }
         let is_new = !self.is_repeating && self.results.len() < MAX_TESTS;
         is_new.then(|| self.add_result(name, status, after)).flatten()
     }
@@ -256,11 +280,13 @@ impl Reader {
         if SECTION_ENDS.iter().any(|pattern| pattern.is_match(line)) {
             self.destination = Destination::Nothing;
         }
-        match (&self.destination, self.results.last_mut()) {
-            (Destination::Section(name), _) => keep(self.sections.entry(name.clone()).or_default(), line),
-            (Destination::LastResult, Some(result)) => keep(&mut result.details, line),
-            _ => {}
-        }
+        let result = match &self.destination {
+            Destination::Nothing => None,
+            Destination::Section(name) => return keep(self.sections.entry(name.clone()).or_default(), line),
+            Destination::LastResult => self.results.last_mut(),
+            Destination::EarlyResult(index) => self.results.get_mut(*index),
+        };
+        result.into_iter().for_each(|result| keep(&mut result.details, line));
     }
 
     /// Returns the results, and the output after the last one.

@@ -11,7 +11,7 @@ fn sample(name: &str) -> Vec<TestResult> {
 
 /// `¦` marks the end of a write within a line.
 fn results(output: &str) -> Vec<TestResult> {
-    let mut reader = Reader { reads_marks: true, ..Reader::default() };
+    let mut reader = Reader { reads_marks: true, reads_subtests: true, ..Reader::default() };
     for line in output.lines() {
         for (index, part) in line.split('¦').enumerate().filter(|_| line.contains('¦')) {
             reader.read_part(part, index == 0, Span::ZERO);
@@ -142,6 +142,34 @@ fn other_dots_and_letters_are_no_marks() {
         ("test_a.py ¦.¦s¦ [100%]", "PS"),
     ] {
         assert_eq!(statuses(&results(output)), expected, "{output}");
+    }
+}
+
+#[test]
+fn a_late_report_corrects_an_early_result() {
+    let early = "[shaketable] ✕ a (0 ms)\n[shaketable] ✕ a (0 ms)\n[shaketable] ✓ b (0 ms)";
+    let read = results(&format!("{early}\n ✓ a (3 ms)\n ✕ a\n  twice\n ○ skipped c\n ✓ b"));
+    let names: Vec<&str> = read.iter().map(|result| result.name.as_str()).collect();
+    assert_eq!((names, statuses(&read).as_str()), (vec!["a", "a (2)", "b", "skipped c"], "PFPS"));
+    assert_eq!(read[1].details, ["  twice"]);
+    assert_eq!(statuses(&results(" ✓ a 1ms\n[shaketable] ✓ a 0ms\n[shaketable] × b 0ms\n × b 1ms")), "PF");
+}
+
+#[test]
+fn a_subtest_ends_when_another_starts_unless_it_is_paused() {
+    let mut reader = Reader { reads_subtests: true, ..Reader::default() };
+    for (line, ended) in [
+        ("=== RUN   A", None),
+        ("=== RUN   A/x", None),
+        ("=== RUN   A/x/1", None),
+        ("=== RUN   A/xy", Some("A/x")),
+        ("=== PAUSE A/xy", None),
+        ("=== RUN   A/z", None),
+        ("--- PASS: A (0s)", Some("A")),
+        ("    --- PASS: A/x (0s)", None),
+        ("=== RUN   B", None),
+    ] {
+        assert_eq!(reader.read(line, Span::ZERO), ended, "{line}");
     }
 }
 

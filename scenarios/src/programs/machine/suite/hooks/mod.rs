@@ -1,0 +1,50 @@
+//! The files and variables that make runners execute one test at a time, and report it at once.
+//!
+//! `shaketable test` adds options to the command. These hooks cover what no option can.
+
+use crate::programs::spec::execution_model::Feature;
+use crate::programs::spec::program::Program;
+
+/// The start of a line on which a hook reports a result, before the runner does.
+pub(super) const PREFIX: &str = "[shaketable] ";
+
+const DIRECTORY: &str = "/dev/shaketable/";
+const PYTHON: &str = "/dev/shaketable/python";
+
+const FILES: [(&str, &str); 6] = [
+    ("/dev/shaketable/jest.cjs", include_str!("jest.cjs")),
+    ("/dev/shaketable/vitest.mjs", include_str!("vitest.mjs")),
+    ("/dev/shaketable/vitest-setup.mjs", include_str!("vitest-setup.mjs")),
+    ("/dev/shaketable/python/shaketable_pytest.py", include_str!("shaketable_pytest.py")),
+    // With `-p` instead of an entry point, pytest would fail if a script replaced `PYTHONPATH`.
+    ("/dev/shaketable/python/shaketable-0.dist-info/METADATA", "Name: shaketable\nVersion: 0\n"),
+    ("/dev/shaketable/python/shaketable-0.dist-info/entry_points.txt", "[pytest11]\nshaketable = shaketable_pytest\n"),
+];
+
+/// The numbers of Minitest's threads and of Rails's workers.
+const SERIAL: [&str; 2] = ["MT_CPU=", "PARALLEL_WORKERS="];
+
+/// Returns the paths and the contents of the hooks on the test machine.
+pub(in crate::programs) fn files(program: &Program) -> &'static [(&'static str, &'static str)] {
+    // An older case may have been given a new command.
+    let names_hook = program.suite().is_some_and(|suite| suite.places[0].1.template.contains(DIRECTORY));
+    if names_hook || program.has_suite_with(Feature::StreamedResults) { &FILES } else { &[] }
+}
+
+/// Completes the variables of a suite, which have the form `NAME=VALUE`.
+pub(in crate::programs) fn add_variables(program: &Program, env: &mut Vec<String>) {
+    if !program.has_suite_with(Feature::StreamedResults) {
+        return;
+    }
+    let find = |env: &[String], start: &str| env.iter().position(|variable| variable.starts_with(start));
+    for start in SERIAL {
+        env.extend(find(env, start).is_none().then(|| format!("{start}1")));
+    }
+    // `shaketable test` sets this for every command that may start pytest.
+    match (find(env, "PYTEST_ADDOPTS="), find(env, "PYTHONPATH=")) {
+        (None, _) => {}
+        (_, Some(index)) if !env[index].ends_with('=') => env[index] += &format!(":{PYTHON}"),
+        (_, Some(index)) => env[index] += PYTHON,
+        (_, None) => env.push(format!("PYTHONPATH={PYTHON}")),
+    }
+}
