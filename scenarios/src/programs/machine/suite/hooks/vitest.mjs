@@ -6,7 +6,10 @@ const MARKS = { passed: "✓", failed: "×" };
 
 export default class {
   onInit(vitest) {
-    for (const { config } of [vitest, ...(vitest.projects ?? [])]) {
+    for (const project of [vitest, ...(vitest.projects ?? [])]) {
+      const { config } = project;
+      // In an emulated browser, Vite serves only the project's files.
+      (project.vite ?? project.server).config.server.fs.allow.push("/dev/shaketable");
       Object.assign(config, { bail: 0, maxConcurrency: 1 });
       config.setupFiles = [...new Set(["/dev/shaketable/vitest-setup.mjs", ...config.setupFiles])];
     }
