@@ -45,8 +45,8 @@ pub struct ListProgress {
     pub failed: usize,
     /// Those whose tests have passed despite the fault. Only the lost responses of a suite count them.
     pub survived: Option<usize>,
-    /// Those whose connection error has failed a test.
-    pub error_reached: usize,
+    /// Whether faults have failed tests, and none shows a retry.
+    pub has_no_retry: bool,
     /// Those whose failure may be no bug.
     pub to_review: usize,
     /// Those without a verdict.
@@ -135,10 +135,7 @@ impl HuntDetails {
     /// Returns the end of a hunt's last line, which qualifies its result.
     pub(crate) fn caveats(&self) -> String {
         let suites = || self.lists.iter().filter(|list| list.survived.is_some());
-        // A failure shows a retry too.
-        let has_no_retry = suites()
-            .all(|list| list.survived == Some(0) && list.failed == 0 && list.suspects.is_empty())
-            && suites().any(|list| list.error_reached + list.to_review > 0);
+        let has_no_retry = suites().next().is_some() && suites().all(|list| list.has_no_retry);
         let no_retry = has_no_retry.then(|| "nothing retried: no test survived a lost response".to_owned());
         no_retry.into_iter().chain(self.shortfall()).map(|text| format!("; {text}")).collect()
     }

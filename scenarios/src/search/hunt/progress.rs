@@ -59,7 +59,9 @@ fn list_of(name: &'static str, states: &[State], suspects: Vec<String>) -> ListP
         // A suspect needs no run of its own if a similar trial has failed.
         failed: count(&[State::Failed, State::Suspected]) - suspects.len(),
         survived: None,
-        error_reached: count(&[State::ErrorReached]),
+        // The test of an overshadowed fault has passed too, and a failure needs a retry.
+        has_no_retry: count(&[State::ErrorReached, State::Unclear, State::NeedsCase, State::ToReview]) > 0
+            && count(&[State::Tolerated, State::Overshadowed, State::Isolated, State::Suspected, State::Failed]) == 0,
         to_review: count(&[State::Unclear, State::NeedsCase, State::ToReview]),
         inconclusive: count(&[State::Undecided, State::Flaky]),
         untested: count(&[State::Unchecked]),

@@ -113,10 +113,19 @@ impl Failure<'_> {
         message::statements(&lines).filter(|line| ASSERTION.is_match(line)).filter(is_own).map(str::trim).collect()
     }
 
-    /// Masks the values in one of its messages.
+    /// Masks the values in one of its messages. If all assertions have that message, the source
+    /// code of this one takes its place.
     pub(super) fn masked(&self, message: &str) -> String {
         let lines = self.lines();
-        message::masked(message, &lines[..lines.iter().rposition(|line| line.contains(message)).unwrap_or(0)])
+        let (before, after) = lines.split_at(lines.iter().rposition(|line| line.contains(message)).unwrap_or(0));
+        let source = if message.starts_with("expect(") {
+            // Jest marks the line in an excerpt.
+            after.iter().find_map(|line| Some(line.trim_start().strip_prefix("> ")?.split_once(" | ")?.1.trim()))
+        } else {
+            let is_bare = matches!(Vec::from_iter(message.split(' '))[..], ["AssertionError:", _, "!=" | "==", _]);
+            before.iter().map(|line| line.trim()).rfind(|line| is_bare && line.starts_with("self.assert"))
+        };
+        source.map_or_else(|| message::masked(message, before), str::to_owned)
     }
 
     pub(super) fn message(&self) -> Option<String> {
@@ -163,6 +172,23 @@ mod tests {
             "  Expected: 1",
         ];
         assert_eq!(Failure { lines: &report.map(String::from), expiry: None }.assertions(), ["Expected: 1"]);
+    }
+
+    #[test]
+    fn an_assertion_without_a_message_is_known_by_its_source() {
+        let jest = "expect(received).toBe(expected)";
+        for (report, message, expected) in [
+            (format!("  {jest}\n  14 | add();\n> 15 |   expect(bill).toBe(1);"), jest, "expect(bill).toBe(1);"),
+            (
+                "  self.assertEqual(a, 1)\nAssertionError: 2 != 1".into(),
+                "AssertionError: 2 != 1",
+                "self.assertEqual(a, 1)",
+            ),
+            ("  self.assertTrue(a)\nAssertionError: no [a]".into(), "AssertionError: no [a]", "AssertionError: no *"),
+        ] {
+            let lines = Vec::from_iter(report.lines().map(String::from));
+            assert_eq!(Failure { lines: &lines, expiry: None }.masked(message), expected);
+        }
     }
 
     #[test]
