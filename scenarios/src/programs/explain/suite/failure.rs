@@ -6,6 +6,7 @@ use regex_lite::Regex;
 use shaketable_sim::time::Span;
 use shaketable_verdicts::suite::{Message, Report, Start, Test};
 
+use crate::programs::explain::cause::template;
 use crate::programs::machine::diagnosis::message;
 use crate::programs::machine::suite::{Attempt, TestResult};
 
@@ -27,6 +28,12 @@ static CONNECTION_ERROR: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&phrases.join("|")).expect("the pattern is valid")
 });
 
+/// How assertion libraries report a failure.
+static ASSERTION: LazyLock<Regex> = LazyLock::new(|| {
+    let phrases = r"Assertion\w*Error|Not equal|(?i:\b(?:assert(?:ion|ing)?|expect(?:ed)?|want)\b)";
+    Regex::new(phrases).expect("the pattern is valid")
+});
+
 /// The lines of TAP that say nothing about a failure: the plan, and the class of an assertion.
 static TAP_SYNTAX: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^\s*(?:1\.\.\d+|name: '?AssertionError'?)\s*$").expect("the pattern is valid"));
@@ -34,13 +41,23 @@ static TAP_SYNTAX: LazyLock<Regex> =
 impl Attempt {
     /// Returns the facts that the verdicts need.
     pub(super) fn start(&self) -> Start {
-        let report = |result: &TestResult| Report {
+        let assertions = |result| match self.has_details {
+            true => self.failure_in(result).assertions().into_iter().map(template).collect(),
+            false => Vec::new(),
+        };
+        let report = |result| self.report(result, assertions(Some(result)));
+        Start::new(self.results.iter().map(report).collect(), self.has_succeeded, self.failure_in(None).class())
+            .with_last_assertions(assertions(None))
+    }
+
+    fn report(&self, result: &TestResult, assertions: Vec<String>) -> Report {
+        Report {
             name: result.name.clone(),
             status: result.status,
             message: self.failure_in(Some(result)).class(),
+            assertions,
             follows_request: result.follows_request,
-        };
-        Start::new(self.results.iter().map(report).collect(), self.has_succeeded, self.failure_in(None).class())
+        }
     }
 
     fn result(&self, test: &Test) -> Option<&TestResult> {
@@ -88,6 +105,29 @@ impl Failure<'_> {
         }
     }
 
+    /// Returns the lines that report a failed assertion, unless they quote a connection error.
+    pub(super) fn assertions(&self) -> Vec<&str> {
+        // RSpec quotes the source code after this heading.
+        let is_own = |line: &&str| !CONNECTION_ERROR.is_match(line) && !line.contains("Failure/Error:");
+        let lines = if self.expiry.is_some() { Vec::new() } else { self.lines() };
+        message::statements(&lines).filter(|line| ASSERTION.is_match(line)).filter(is_own).map(str::trim).collect()
+    }
+
+    /// Masks the values in one of its messages. If all assertions have that message, the source
+    /// code of this one takes its place.
+    pub(super) fn masked(&self, message: &str) -> String {
+        let lines = self.lines();
+        let (before, after) = lines.split_at(lines.iter().rposition(|line| line.contains(message)).unwrap_or(0));
+        let source = if message.starts_with("expect(") {
+            // Jest marks the line in an excerpt.
+            after.iter().find_map(|line| Some(line.trim_start().strip_prefix("> ")?.split_once(" | ")?.1.trim()))
+        } else {
+            let is_bare = matches!(Vec::from_iter(message.split(' '))[..], ["AssertionError:", _, "!=" | "==", _]);
+            before.iter().map(|line| line.trim()).rfind(|line| is_bare && line.starts_with("self.assert"))
+        };
+        source.map_or_else(|| message::masked(message, before), str::to_owned)
+    }
+
     pub(super) fn message(&self) -> Option<String> {
         match self.expiry {
             Some(why) => Some(format!("the suite was killed, because {why}")),
@@ -118,6 +158,36 @@ mod tests {
             let report: Vec<String> = format!("{before}\n{message}\n\n{after}").lines().map(String::from).collect();
             let failure = Failure { lines: &report, expiry: None };
             assert_eq!((failure.message().as_deref(), failure.class()), (Some(message), Message::ConnectionError));
+        }
+    }
+
+    #[test]
+    fn neither_source_code_nor_a_connection_error_is_an_assertion() {
+        let report = [
+            "Unhandled error. (Error: read ECONNRESET",
+            "  > 15 |   expect(count).toBe(1);",
+            "Failure/Error: expect(queue.size).to eq 1",
+            "AssertionError: expected no error, got connection reset",
+            "Tests: 3, Assertions: 2",
+            "  Expected: 1",
+        ];
+        assert_eq!(Failure { lines: &report.map(String::from), expiry: None }.assertions(), ["Expected: 1"]);
+    }
+
+    #[test]
+    fn an_assertion_without_a_message_is_known_by_its_source() {
+        let jest = "expect(received).toBe(expected)";
+        for (report, message, expected) in [
+            (format!("  {jest}\n  14 | add();\n> 15 |   expect(bill).toBe(1);"), jest, "expect(bill).toBe(1);"),
+            (
+                "  self.assertEqual(a, 1)\nAssertionError: 2 != 1".into(),
+                "AssertionError: 2 != 1",
+                "self.assertEqual(a, 1)",
+            ),
+            ("  self.assertTrue(a)\nAssertionError: no [a]".into(), "AssertionError: no [a]", "AssertionError: no *"),
+        ] {
+            let lines = Vec::from_iter(report.lines().map(String::from));
+            assert_eq!(Failure { lines: &lines, expiry: None }.masked(message), expected);
         }
     }
 
