@@ -5,8 +5,6 @@ use std::net::Ipv4Addr;
 
 use shaketable_guest::network::Subnet;
 
-use super::program::{MAX_CLIENTS, Program};
-
 /// A node returns to its first address after this many changes.
 const MAX_ADDRESSES: usize = 16;
 
@@ -18,6 +16,15 @@ pub(in crate::programs) struct Pool {
     pub(in crate::programs) range: Subnet,
     pub(in crate::programs) gateway: Ipv4Addr,
     pub(in crate::programs) reserved: Vec<Ipv4Addr>,
+}
+
+/// The settings of a node that decide its address.
+pub(in crate::programs) struct Member<'a> {
+    pub(in crate::programs) pool: Option<&'a Pool>,
+    pub(in crate::programs) fixed: Option<Ipv4Addr>,
+    pub(in crate::programs) is_published: bool,
+    /// False if it shares the network of another node.
+    pub(in crate::programs) owns_network: bool,
 }
 
 /// The addresses of all nodes and clients. It is empty if no group has a pool.
@@ -36,20 +43,19 @@ impl AddressPlan {
     ///
     /// # Errors
     /// The node for which its pool has no address.
-    pub(in crate::programs) fn new(program: &Program) -> Result<AddressPlan, usize> {
-        let nodes = program.node_count();
-        let service = |node| &program.group_of(node, nodes).software.service;
-        let pool = |node| service(node).network.pool.as_ref();
+    pub(in crate::programs) fn new(members: &[Member<'_>], clients: usize) -> Result<AddressPlan, usize> {
+        let nodes = members.len();
+        let pool = |node: usize| members[node].pool;
         let mut plan = AddressPlan::default();
-        let is_published = |node: &usize| !service(*node).published.is_empty();
+        let is_published = |node: &usize| members[*node].is_published;
         let Some(outer) = (0..nodes).filter(is_published).chain(0..nodes).find_map(pool) else { return Ok(plan) };
-        plan.machines.resize(nodes + MAX_CLIENTS, Vec::new());
+        plan.machines.resize(nodes + clients, Vec::new());
         for Pool { subnet, gateway, reserved, .. } in (0..nodes).filter_map(pool) {
             plan.reserved.extend([subnet.first(), subnet.last(), *gateway].iter().chain(reserved));
         }
         let mut automatic = Vec::new();
-        for node in (0..nodes).filter(|&node| program.network_owner(node, nodes) == node) {
-            match service(node).address {
+        for node in (0..nodes).filter(|&node| members[node].owns_network) {
+            match members[node].fixed {
                 Some(fixed) => plan.give(node, fixed),
                 None => automatic.push(node),
             }
@@ -70,7 +76,7 @@ impl AddressPlan {
             plan.give(nodes, outer.gateway);
         }
         let mut highest = outer.range.addresses().rev();
-        for client in plan.machines[nodes].len()..MAX_CLIENTS {
+        for client in plan.machines[nodes].len()..clients {
             let candidates = highest.by_ref().chain(default_addresses(1, client));
             plan.assign(nodes + client, candidates).expect("there are more default addresses than machines");
         }

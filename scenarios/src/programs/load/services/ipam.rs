@@ -5,9 +5,9 @@ use std::net::Ipv4Addr;
 use shaketable_guest::network::Subnet;
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
-use super::network::expected;
-use super::{Reader, texts};
-use crate::programs::spec::subnets::{AddressPlan, Pool};
+use super::{Reader, expected, texts};
+use crate::programs::spec::program::MAX_CLIENTS;
+use crate::programs::spec::subnets::{AddressPlan, Member, Pool};
 
 fn subnet((word, place): (&str, &Raw)) -> Result<Subnet, ParamError> {
     let is_unicast = |subnet: &Subnet| subnet.prefix() >= 8 && !matches!(subnet.first().octets()[0], 0 | 127 | 224..);
@@ -42,7 +42,17 @@ pub(super) fn has_ipv6(ipam: &Raw) -> bool {
 impl Reader {
     /// Assigns the addresses of `[program]`. All networks must have been read.
     pub(super) fn plan_addresses(&mut self, raw: &Raw) {
-        match AddressPlan::new(&self.program) {
+        let (program, nodes) = (&self.program, self.program.node_count());
+        let member = |node| {
+            let service = &program.group_of(node, nodes).software.service;
+            Member {
+                pool: service.network.pool.as_ref(),
+                fixed: service.address,
+                is_published: !service.published.is_empty(),
+                owns_network: program.network_owner(node, nodes) == node,
+            }
+        };
+        match AddressPlan::new(&Vec::from_iter((0..nodes).map(member)), MAX_CLIENTS) {
             Ok(plan) => self.program.address_plan = plan,
             Err(node) => {
                 let name = self.program.group_of(node, self.program.node_count()).name;

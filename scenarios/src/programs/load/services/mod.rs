@@ -38,6 +38,10 @@ fn items(list: Option<&Raw>) -> &[Raw] {
     }
 }
 
+fn expected(what: &str, found: &str, place: &Raw) -> ParamError {
+    place.error(format!("expected {what}, found `{}`", printable(found)))
+}
+
 fn texts(list: Option<&Raw>) -> impl Iterator<Item = (&str, &Raw)> {
     items(list).iter().filter_map(|item| Some((text(Some(item))?, item)))
 }

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv6Addr};
 use shaketable_sim::param::{ParamError, Raw, suggest};
 use shaketable_sim::protocol::groups::FAULT_CLASSES;
 
-use super::{MAX_HOSTNAME, MAX_LABEL, Reader, ipam, text, texts};
+use super::{MAX_HOSTNAME, MAX_LABEL, Reader, expected, ipam, text, texts};
 use crate::programs::spec::service::{NetworkMode, Networking};
 use crate::programs::spec::text::printable;
 
@@ -23,10 +23,6 @@ const KEYS: [&str; 12] = [
     "dns-options",
     "domainname",
 ];
-
-pub(super) fn expected(what: &str, found: &str, place: &Raw) -> ParamError {
-    place.error(format!("expected {what}, found `{}`", printable(found)))
-}
 
 /// Checks a field of `/etc/hosts` or `/etc/resolv.conf`.
 fn field<'a>(word: &'a str, place: &Raw) -> Result<&'a str, ParamError> {

@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 use std::env;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use shaketable_containers::image::{Build, Engine, Error, Pull};
 
-use super::images::{Application, OUT, Stores, is_no_source, names};
+use super::images::{Application, OUT, Stores, is_built, is_no_source, is_provided, names, note_provided};
 use crate::input::project::is_origin;
 use crate::input::selection::Selection;
 use crate::output::own_files::is_own;
@@ -15,22 +14,6 @@ use crate::programs::printable;
 use crate::scenario::load::{Diagnostics, tell_once};
 use crate::scenario::origin::origin_of;
 use crate::scenario::tables::Tables;
-
-/// The images that this command has provided, each with its context if it was built. Many cases
-/// have the same origin.
-static PROVIDED: Mutex<Vec<(String, Option<PathBuf>)>> = Mutex::new(Vec::new());
-
-fn is_provided(image: &str, context: Option<&PathBuf>) -> bool {
-    PROVIDED.lock().unwrap_or_else(PoisonError::into_inner).contains(&(image.to_owned(), context.cloned()))
-}
-
-fn note_provided(image: &str, context: Option<&PathBuf>) {
-    PROVIDED.lock().unwrap_or_else(PoisonError::into_inner).push((image.to_owned(), context.cloned()));
-}
-
-pub(super) fn is_built(build: &Build) -> bool {
-    is_provided(&build.image, Some(&build.context))
-}
 
 /// Provides the images of a Compose file, a scenario or a case. Returns whether it has any.
 ///

@@ -11,7 +11,6 @@ use shaketable_reports::counted;
 use shaketable_sim::param::{ParamError, Raw};
 
 use super::as_path;
-use super::build::is_built;
 use crate::input::project::is_inert;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::own_files::is_own;
@@ -23,6 +22,22 @@ use crate::scenario::tables::Tables;
 
 /// The default output directory.
 pub(super) const OUT: &str = "shaketable-out";
+
+/// The images that this command has provided, each with its context if it was built. Many cases
+/// have the same origin.
+static PROVIDED: Mutex<Vec<(String, Option<PathBuf>)>> = Mutex::new(Vec::new());
+
+pub(super) fn is_provided(image: &str, context: Option<&PathBuf>) -> bool {
+    PROVIDED.lock().unwrap_or_else(PoisonError::into_inner).contains(&(image.to_owned(), context.cloned()))
+}
+
+pub(super) fn note_provided(image: &str, context: Option<&PathBuf>) {
+    PROVIDED.lock().unwrap_or_else(PoisonError::into_inner).push((image.to_owned(), context.cloned()));
+}
+
+pub(super) fn is_built(build: &Build) -> bool {
+    is_provided(&build.image, Some(&build.context))
+}
 
 /// Returns whether a file of a build context can change while the image's programs do not.
 pub(super) fn is_no_source(path: &Path) -> bool {
