@@ -109,7 +109,8 @@ pub(in crate::programs) enum Feature {
     SharedBackoff,
     /// Generated runs end at their first wrong response.
     EarlyVerdicts,
-    /// Suites run serially, and their runners report each test when it ends.
+    /// Suites run serially, and their runners report each test when it ends. Causes have messages,
+    /// and assertions count despite a connection error.
     StreamedResults,
     /// Subnets, routes, neighbours and published ports follow the measurements of Docker.
     MeasuredNetworks,

@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 
 use shaketable_containers::compose::PortMapping;
 use shaketable_sim::id::NodeId;
-use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
+use shaketable_sim::param::{Args, ParamError, Raw, RawKind, Value, suggest};
 use shaketable_sim::protocol::groups::FAULT_CLASSES;
 use shaketable_sim::time::Span;
 
