@@ -180,6 +180,13 @@ fn another_network_is_silent() {
 }
 
 #[test]
+fn a_shared_namespace_keeps_working_while_the_processes_of_its_owner_are_paused() {
+    let services = [("db", "", ""), ("sidecar", SERVER, "network_mode: 'service:db'"), ("app", "sleep 2 try db", "")];
+    let pause = "[[fault]]\npause = { node = 'db', at = '1s', for = '10s', only = 'processes' }";
+    assert_eq!(Bridge::new("sidecar").write("", &services, pause).log("app"), "ok after 0s");
+}
+
+#[test]
 fn a_name_has_only_some_types_of_records() {
     let bridge = Bridge::new("records");
     // A, MX and SRV.

@@ -127,6 +127,7 @@ impl Guest {
         let result = self.host.machine.borrow_mut().run_network();
         let (packets, wakeup) = result.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
         packets.into_iter().for_each(|packet| self.on_packet(packet, io));
+        self.wake_neighbors(io);
         io.actions.extend(self.cluster.faults.borrow_mut().events.drain(..).map(Action::Program));
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
     }
