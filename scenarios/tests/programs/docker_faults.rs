@@ -75,6 +75,23 @@ fn errors_after_the_heal_are_no_recovery() {
 }
 
 #[test]
+fn a_client_that_backs_off_from_errors_has_not_recovered() {
+    let report = Stack::new("back-off").restart_queue(("-", "backs-off"), "", 1);
+    assert_has(&report, &["worker gets errors from queue", "NOGROUP"]);
+}
+
+#[test]
+fn another_clients_success_excuses_only_a_request_that_also_fails_without_faults() {
+    let stack = Stack::new("rivals");
+    let run = |queue, other, code| {
+        let services = [("queue", queue, ""), ("worker1", "-", ""), ("worker2", other, "")];
+        stack.write(&services, &fault("kill", "queue", "1s")).expect("run s.toml --details", code)
+    };
+    assert_has(&run("-", "rejoins", 1), &["worker1 gets errors from queue", "NOGROUP"]);
+    assert_has(&run("lock", "-", 0), &["to review worker1 has no successful `TAKE` at queue"]);
+}
+
+#[test]
 fn keep_alives_in_place_of_work_are_to_review() {
     let stack = Stack::new("keep-alives");
     let report = stack.restart_queue(("-", "gives-up"), "", 0);
@@ -87,9 +104,9 @@ fn keep_alives_in_place_of_work_are_to_review() {
 
 #[test]
 fn a_malformed_expected_request_is_refused() {
-    let report =
-        Stack::new("malformed").restart_queue(("-", "-"), "[program.discovery]\nrequests = ['worker:queue']\n", 2);
-    assert_has(&report, &["expected `CLIENT:SERVER:KIND`"]);
+    let keys = "[program.discovery]\nrequests = ['worker:queue']\ncontended = ['queue']\n";
+    let report = Stack::new("malformed").restart_queue(("-", "-"), keys, 2);
+    assert_has(&report, &["expected `CLIENT:SERVER:KIND`", "expected `SERVER:KIND`"]);
 }
 
 #[test]

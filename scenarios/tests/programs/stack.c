@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -47,16 +48,20 @@ static const char *request(const char *host, const char *text) {
     return response;
 }
 
-/* Speaks RESP, or with `raw` an unknown protocol. It forgets its group in a restart. */
+/* Speaks RESP, or with `raw` an unknown protocol. It forgets its clients' groups in a restart.
+ * With `lock`, it serves only one client, and another after each restart. */
 static void queue(void) {
     if (is("slow")) sleep(3);
-    int server = listener(), has_group = 0;
+    int server = listener(), groups[256] = {0}, holder = mkdir("/started", 0700) ? 3 : 2;
     for (;;) {
         char text[256] = "";
-        int fd = accept(server, NULL, NULL);
+        struct sockaddr_in peer;
+        int fd = accept(server, (struct sockaddr *)&peer, &(socklen_t){sizeof peer});
+        int client = ntohl(peer.sin_addr.s_addr) % 256;
         struct pollfd readable = {.fd = fd, .events = POLLIN};
         if (poll(&readable, 1, 1000) > 0 && read(fd, text, sizeof text - 1) > 0) {
-            has_group |= !!strstr(text, "JOIN");
+            groups[client] |= !!strstr(text, "JOIN");
+            int has_group = is("lock") ? client == holder : groups[client];
             if (strstr(text, "TIME")) dprintf(fd, ":%ld\r\n", micros());
             else if (is("raw")) dprintf(fd, has_group ? "\1 the next job in the queue" : "\1");
             else dprintf(fd, has_group || !strstr(text, "TAKE") ? "+OK\r\n" : "-NOGROUP no such group\r\n");
@@ -73,10 +78,11 @@ static const char *command(const char *name) {
 
 static void worker(void) {
     while (!*command("JOIN")) sleep(1);
-    for (int takes = 1;; sleep(1)) {
+    for (int takes = 1, delay = 1;; sleep(delay)) {
         if (is("pings") || is("gives-up")) command("PING");
         if (!takes || *command("TAKE") != '-') continue;
         if (is("rejoins")) command("JOIN");
+        if (is("backs-off")) delay *= 2;
         takes = !is("gives-up");
     }
 }
@@ -146,7 +152,7 @@ int main(int count, char **words) {
     mode = words[2];
     if (!strcmp(words[1], "check")) return !*request("127.0.0.1", "*1\r\n$4\r\nPING\r\n");
     if (!strcmp(words[1], "queue")) queue();
-    if (!strcmp(words[1], "worker")) worker();
+    if (!strncmp(words[1], "worker", 6)) worker();
     if (!strcmp(words[1], "verifier")) verifier();
     if (!strcmp(words[1], "web")) web();
     if (!strcmp(words[1], "caller")) caller();

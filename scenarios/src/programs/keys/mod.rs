@@ -241,6 +241,7 @@ static DISCOVERY: &[Param] = &[
     optional("probes", Shape::Names, "the ports that must respond, each as `NODE:PORT`, or `NODE:PORT/PATH` for HTTP"),
     optional("polls", Shape::Names, "the clients that must resume their requests, each as `CLIENT:SERVER`"),
     optional("requests", Shape::Names, "the requests of `polls` that must succeed again, each as `CLIENT:SERVER:KIND`"),
+    optional("contended", Shape::Names, "the requests that may fail while another client's succeed, as `SERVER:KIND`"),
     optional("steady", Shape::Names, "the nodes for which exits with code 0 count towards a restart loop"),
     optional("unhealthy", Shape::Names, "the nodes whose health check is not run, because it always fails"),
     optional("may-exit", Shape::Names, "the nodes that may exit with code 0 because of a fault"),

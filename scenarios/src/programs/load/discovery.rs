@@ -52,6 +52,7 @@ fn complete(stated: &Args, found: &Discovery, names: &[String]) -> Args {
         ("probes", list(found.probes.iter().map(|(node, target)| format!("{}:{target}", name(node))).collect())),
         ("polls", list(found.polls.iter().map(|(from, to)| format!("{}:{}", name(from), name(to))).collect())),
         ("requests", list(found.requests.iter().map(request).collect())),
+        ("contended", list(found.contended.iter().map(|(to, kind)| format!("{}:{kind}", name(to))).collect())),
         ("steady", list(found.steady.iter().map(name).collect())),
         ("unhealthy", list(found.unhealthy.iter().map(name).collect())),
         ("jobs-within", found.jobs_within.map(Value::Span)),
@@ -105,6 +106,9 @@ impl Reader {
                     Some((node("requests", from).zip(node("requests", to))?, kind.to_owned()))
                 })
                 .collect(),
+            contended: pairs("contended")
+                .filter_map(|(to, kind)| Some((node("contended", to)?, kind.to_owned())))
+                .collect(),
             steady: list("steady").filter_map(|name| node("steady", name)).collect(),
             unhealthy: list("unhealthy").filter_map(|name| node("unhealthy", name)).collect(),
             setup: table.get("setup").and_then(|_| node("setup", table.text("setup"))),
@@ -124,8 +128,14 @@ impl Reader {
             let error = place.get("requests").unwrap_or(place).error("expected `CLIENT:SERVER:KIND`");
             self.errors.push(error.help("for example, `requests = [\"worker:cache:BRPOP\"]`"));
         }
-        if let Some(place) = place.get("requests").filter(|_| !self.program.checks_responses()) {
-            self.errors.push(place.error("this needs services, and version 7 of the execution model"));
+        if pairs("contended").any(|(_, kind)| kind.is_empty()) {
+            let error = place.get("contended").unwrap_or(place).error("expected `SERVER:KIND`");
+            self.errors.push(error.help("for example, `contended = [\"locks:PUT /leader\"]`"));
+        }
+        for key in ["requests", "contended"].into_iter().filter(|_| !self.program.checks_responses()) {
+            self.errors.extend(
+                place.get(key).map(|place| place.error("this needs services, and version 7 of the execution model")),
+            );
         }
         for key in ["probes", "polls"].into_iter().filter(|_| !self.program.tracks_peers()) {
             self.errors.extend(

@@ -23,8 +23,9 @@ enum State<'a> {
     Resumed,
     /// It has no success, but other traffic flows, or another client may have taken over.
     Ceased,
-    /// The client gets this error for a request of this kind.
+    /// The client has got this error for a request of this kind.
     Failing {
+        at: Instant,
         kind: &'a str,
         error: &'a str,
     },
@@ -48,13 +49,14 @@ impl Resumption<'_> {
                 State::Resumed => {}
                 State::Ceased => has_ceased = true,
                 State::Failing { .. } if self.end.past_bound == Span::ZERO => return Some(Unfinished::Waiting),
-                State::Failing { kind, error } => {
+                State::Failing { at, kind, error } => {
                     let (client, server) = (self.config.name(client), self.config.name(self.server));
                     let summary = format!("{client} gets errors from {server}, and has not recovered");
+                    let seconds = self.since_faults(at).as_nanos() / Span::secs(1).as_nanos();
                     let story = [
                         summary.clone(),
                         format!("without faults, `{usual}` succeeds at least every {POLLING_INTERVAL}"),
-                        format!("{} after the faults, `{kind}` gets: {error}", self.end.without_faults),
+                        format!("{seconds}s after the faults, `{kind}` gets: {error}"),
                     ];
                     let story = story.map(|line| printable(&line)).join("\n");
                     return Some(Unfinished::Violated(READY_AFTER_HEAL.0, story, Symptom::Unready { summary }));
@@ -95,27 +97,35 @@ impl Resumption<'_> {
         polled.map(|((client, _), kind)| (*client, kind.as_str()))
     }
 
+    /// Returns the time from the end of the faults to a response, or zero for an earlier one.
+    fn since_faults(&self, at: Instant) -> Span {
+        self.end.without_faults - self.end.now.since(at)
+    }
+
     fn state<'a>(&'a self, client: NodeId, usual: &str) -> State<'a> {
-        let is_recent = |at: Instant| {
-            let age = self.end.now.since(at);
-            age + RETRANSMISSIONS < self.end.without_faults && age <= POLLING_INTERVAL.times(3)
-        };
+        let follows_heal = |at: Instant| self.since_faults(at) > RETRANSMISSIONS;
+        let is_recent = |at: Instant| follows_heal(at) && self.end.now.since(at) <= POLLING_INTERVAL.times(3);
         let succeeds = |results: &Results| results.successes.is_some_and(|series| is_recent(series.last));
         let served = || self.responses.of_kind(self.server, usual).filter(|(_, results)| succeeds(results));
         if served().any(|(served, _)| served == client) {
             return State::Resumed;
-        } else if served().next().is_some() {
+        }
+        let serves_another = served().next().is_some();
+        let mut contended = self.config.program.discovery.contended.iter();
+        if serves_another && contended.any(|(server, kind)| *server == self.server && kind == usual) {
             // The standby of a lock gets errors while the holder works.
             return State::Ceased;
         }
         let kinds = || self.responses.on_route((client, self.server));
-        // An error of an earlier step, such as a login, keeps the client from sending the request.
-        let has_no_success = !kinds().any(|(_, results)| succeeds(results));
-        let mut relevant = kinds().filter(|(kind, _)| *kind == usual || has_no_success);
-        let failing = relevant.find_map(|(kind, results)| {
-            let (_, error) = results.last_error.as_ref().filter(|(at, _)| is_recent(*at))?;
-            Some(State::Failing { kind, error })
-        });
-        failing.unwrap_or(State::Ceased)
+        let last_success = kinds().filter_map(|(_, results)| Some(results.successes?.last)).max();
+        // The error of an earlier step, such as a login, keeps the client from sending the request.
+        // A client that backs off may have had its last error long ago.
+        let is_stuck_since = |at: Instant| {
+            !serves_another && follows_heal(at) && last_success.is_none_or(|last| last < at && !is_recent(last))
+        };
+        let errors = kinds().filter_map(|(kind, results)| Some((kind, results.last_error.as_ref()?)));
+        let failures = errors.filter(|(kind, (at, _))| (*kind == usual && is_recent(*at)) || is_stuck_since(*at));
+        let latest = failures.max_by_key(|(_, (at, _))| *at);
+        latest.map_or(State::Ceased, |(kind, (at, error))| State::Failing { at: *at, kind, error })
     }
 }

@@ -37,6 +37,8 @@ pub(in crate::programs) struct Discovery {
     pub(in crate::programs) polls: Vec<(NodeId, NodeId)>,
     /// The kinds of requests that succeed regularly between such a client and its server.
     pub(in crate::programs) requests: Vec<((NodeId, NodeId), String)>,
+    /// Those kinds for which a server also has errors without faults, like a lock that is taken.
+    pub(in crate::programs) contended: Vec<(NodeId, String)>,
     /// The services that keep running, although their policy would restart them after any exit.
     pub(in crate::programs) steady: BTreeSet<NodeId>,
     /// The services whose health check fails without faults.

@@ -145,6 +145,16 @@ impl Startup<'_> {
         found
     }
 
+    /// Returns the servers and kinds of these requests for which some client has got an error.
+    pub(super) fn contended_requests(&self, requests: &[((NodeId, NodeId), String)]) -> Vec<(NodeId, String)> {
+        let responses = &self.cluster.faults.borrow().responses;
+        let kinds = BTreeSet::from_iter(requests.iter().map(|((_, server), kind)| (*server, kind.clone())));
+        let has_failed = |(server, kind): &(NodeId, String)| {
+            responses.of_kind(*server, kind).any(|(_, results)| results.last_error.is_some())
+        };
+        kinds.into_iter().filter(has_failed).collect()
+    }
+
     /// Returns whether events on the clock of a node have recurred from `origin` until now.
     fn is_regular(&self, events: Option<Series>, node: NodeId, origin: Span) -> bool {
         let clock = self.members[node.index()].clock;

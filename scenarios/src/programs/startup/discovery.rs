@@ -201,6 +201,7 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
     if scope.checks_polls && !has_workload {
         found.polls = startup.polls(seen.origin, &found.probes);
         found.requests = startup.regular_requests(seen.origin, &found.polls);
+        found.contended = startup.contended_requests(&found.requests);
     }
     if scope.limit.is_none() {
         let slowest = seen.completions.values().max().and_then(|at| seen.seconds_until(*at));
