@@ -97,7 +97,9 @@ fn jepsen_tests(files: &[PathBuf]) -> BTreeMap<&Path, JepsenTest<'_>> {
     for (folder, mut named) in folders {
         named.retain(|name, _| OF_JEPSEN.contains(&name.as_str()) || JEPSEN_FILES.contains(&name.as_str()));
         let Some(&history) = JEPSEN_FILES.iter().find_map(|name| named.get(*name)) else { continue };
-        let is_certain = named.len() > 1 || named.contains_key("test.jepsen");
+        // The enclosing test would otherwise hide the history.
+        let is_nested = plain_name(history) == JEPSEN_FILES[0] && folder.ancestors().any(|it| tests.contains_key(it));
+        let is_certain = named.len() > 1 || named.contains_key("test.jepsen") || is_nested;
         // `independent/KEY` looks like a test, but repeats a part of its test's history.
         let is_part = folder
             .ancestors()
@@ -123,6 +125,7 @@ mod tests {
     fn a_test_of_jepsen_has_one_history() {
         let wanted = [
             "a/history.edn",
+            "a/again/history.edn",
             "a/rerun/test.jepsen",
             "b/test.jepsen",
             "c/jepsen.log",

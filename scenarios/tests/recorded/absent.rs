@@ -60,6 +60,7 @@ fn an_entry_with_an_initial_value_is_absent_only_after_a_delete() {
         "absent-entry",
         &[
             (edn(&[zero, delete, nil]), "--initial 0", 0, "kv, 3"),
+            (edn(&[zero, delete, ("cas", ":value [nil 2]", ":value [nil 2]")]), "--initial 0", 0, "kv, 3"),
             // Some stores return the initial value for a deleted entry.
             (edn(&[zero, delete, zero]), "--initial 0", 0, "kv, 3"),
             (edn(&[delete, nil, zero]), "--initial 0", 1, "expected nil"),

@@ -105,7 +105,13 @@ fn each_call(
     convert: &mut Convert<'_>,
 ) -> Result<Names, Vec<Mistake>> {
     let mut names = Names::of(model.service, &history.initial);
-    let finds_nil = |call: &Call| history.f(call) == "get" && matches!(call.fate, Fate::Answered(Value::Nil, _));
+    let finds_nil = |call: &Call| match (history.f(call), &call.fate) {
+        ("get", Fate::Answered(found, _)) => *found == Value::Nil,
+        ("cas", Fate::Answered(result, _)) if *result != Value::Bool(false) => {
+            call.argument.pair().is_some_and(|(expected, _)| *expected == Value::Nil)
+        }
+        _ => false,
+    };
     names.has_absent = history.initial != Value::Nil && history.calls.iter().any(finds_nil);
     let mut mistakes = Vec::new();
     for place in 0..history.calls.len() as u32 {
