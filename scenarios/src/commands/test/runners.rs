@@ -115,6 +115,10 @@ pub(super) fn verbose<'a>(command: &[String]) -> (Vec<String>, Vec<(&'a str, Str
         let stops = |word: &String| word.starts_with("--maxfail") || word == "--exitfirst" || has_flag(word, 'x');
         words.extend(command.iter().any(stops).then(|| "--maxfail=0".to_owned()));
     }
+    // A custom runner of Django may lack this option.
+    words.extend(
+        (runners.contains(&"manage.py") && has_option(command, "--parallel")).then(|| "--parallel=1".to_owned()),
+    );
     let is_used = |users: &[&str]| users.iter().any(|user| runners.contains(user));
     let is_unknown = words == command && !VARIABLES.iter().any(|(users, ..)| is_used(users));
     let lacks_cache = command.iter().any(|word| word.ends_with("no:cacheprovider"));
@@ -154,6 +158,7 @@ mod tests {
         assert_eq!(completed("uv run pytest -q -n 2"), "uv run pytest -q -n 2 --verbosity=1 --numprocesses=0");
         assert_eq!(completed("./manage.py test"), "./manage.py test --verbosity=2");
         assert_eq!(completed("bundle exec rspec"), "bundle exec rspec --format=progress --no-fail-fast");
+        assert_eq!(completed("./manage.py test --parallel"), "./manage.py test --parallel --verbosity=2 --parallel=1");
         assert_eq!(completed("pytest -vx"), "pytest -vx --maxfail=0");
         assert!(verbose(&["make".to_owned()]).1[0].1.contains("--maxfail=0"));
         assert_eq!(completed("npx jest"), format!("npx jest --verbose --runInBand {JEST}"));

@@ -13,8 +13,8 @@ use super::{MAX_TESTS, Reader};
 
 #[derive(Default)]
 pub(super) struct Early {
-    /// The indexes of the results that the runner has yet to report, by their printed names.
-    unreported: BTreeMap<String, VecDeque<usize>>,
+    /// The index and status of each result that the runner has yet to report, by its printed name.
+    unreported: BTreeMap<String, VecDeque<(usize, Status)>>,
     /// The subtests of Go that are running, from the outermost.
     subtests: Vec<String>,
     /// The last result, if the runner has reported it before any hook. Vitest 4 does.
@@ -23,9 +23,13 @@ pub(super) struct Early {
 
 impl Early {
     /// Notes a result of the runner. Returns the index of the same early result, if there is one.
-    pub(super) fn on_report(&mut self, printed: &str) -> Option<usize> {
+    pub(super) fn on_report(&mut self, printed: &str, status: Status) -> Option<usize> {
         self.subtests.clear();
-        let index = self.unreported.get_mut(printed).and_then(VecDeque::pop_front);
+        let index = self.unreported.get_mut(printed).and_then(|namesakes| {
+            // Jest reports the tests of a group before those of its subgroups, whatever their order.
+            let position = namesakes.iter().position(|(_, early)| *early == status);
+            Some(namesakes.remove(position.unwrap_or(0))?.0)
+        });
         self.punctual = index.is_none().then(|| printed.to_owned());
         index
     }
@@ -59,7 +63,7 @@ impl Reader {
     fn add_early(&mut self, printed: String, status: Status, after: Span) {
         let index = self.results.len();
         if index < MAX_TESTS && self.add_result(printed.clone(), status, after).is_some() {
-            self.early.unreported.entry(printed).or_default().push_back(index);
+            self.early.unreported.entry(printed).or_default().push_back((index, status));
         }
     }
 }

@@ -211,7 +211,7 @@ impl Reader {
         };
         self.marks.on_named_result();
         self.started = None;
-        let early = self.early.on_report(&name);
+        let early = self.early.on_report(&name, status);
         self.destination = match status {
             Status::Failed if self.is_repeating || self.sections.contains_key(&name) => {
                 Destination::Section(name.clone())
