@@ -45,8 +45,10 @@ pub struct ListProgress {
     pub failed: usize,
     /// Those whose tests have passed despite the fault. Only the lost responses of a suite count them.
     pub survived: Option<usize>,
-    /// Whether faults have failed tests, and none shows a retry.
-    pub has_no_retry: bool,
+    /// Whether faults have failed tests, and none has been survived or shows a bug.
+    pub has_only_errors: bool,
+    /// Whether a request was sent again after its fault.
+    pub has_resend: bool,
     /// Those whose failure may be no bug.
     pub to_review: usize,
     /// Those without a verdict.
@@ -135,9 +137,10 @@ impl HuntDetails {
     /// Returns the end of a hunt's last line, which qualifies its result.
     pub(crate) fn caveats(&self) -> String {
         let suites = || self.lists.iter().filter(|list| list.survived.is_some());
-        let has_no_retry = suites().next().is_some() && suites().all(|list| list.has_no_retry);
-        let no_retry = has_no_retry.then(|| "nothing retried: no test survived a lost response".to_owned());
-        no_retry.into_iter().chain(self.shortfall()).map(|text| format!("; {text}")).collect()
+        let has_only_errors = suites().next().is_some() && suites().all(|list| list.has_only_errors);
+        let reason = if suites().any(|list| list.has_resend) { "" } else { "nothing retried: " };
+        let no_survivor = has_only_errors.then(|| format!("{reason}no test survived a lost response"));
+        no_survivor.into_iter().chain(self.shortfall()).map(|text| format!("; {text}")).collect()
     }
 
     /// Says how little was tried, if a list is unfinished.

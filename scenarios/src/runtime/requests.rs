@@ -217,6 +217,8 @@ pub(crate) struct RequestReport {
     pub(crate) observations: Vec<Observation>,
     /// For each of those, the failure if it is [`Observation::Failed`].
     pub(crate) failures: Vec<Option<Fingerprint>>,
+    /// For a suite: whether it has sent the request of one of those faults again.
+    pub(crate) has_resend: bool,
     /// For a suite: the tests that pass without faults, and show no bug with those of this run.
     pub(crate) cleared: Vec<Test>,
     /// For a suite without faults: its results.

@@ -73,6 +73,60 @@ fn a_case_neither_matches_nor_waives_another_defect_of_its_test() {
 }
 
 #[test]
+fn assertions_with_the_same_message_differ_in_their_source() {
+    let check = r#"check() { once $1 >unused || { echo "Failure/Error: expect($1).to eq 1
+       expected: 1"; false; }; }"#;
+    let project = store("by-source", "");
+    let set = |first: &str| {
+        let test = format!("t orders 'send INCR {first} a; send INCR add b; check a && check b'");
+        write_tests(&project, &[FUNCTIONS, check, &test]);
+    };
+    set("add");
+    assert_eq!(full_findings(&test(&project, "--from=0", 1)).len(), 2);
+    keep(&project, &test(&project, "--from=0 --fail-fast", 1));
+    set("set");
+    test(&project, "--from=0 --known=scenarios/regressions", 1);
+}
+
+#[test]
+fn a_random_value_may_have_several_words() {
+    let tests = "send INCR add a; once a \"user x$(mktemp -u XXXXXXXXXXXX | tr 0-9A-F -)x has paid the order twice\"";
+    let project = store("random-words", tests);
+    for seed in [0, 1_000, 2_000] {
+        let found = full_findings(&test(&project, &format!("--from={seed}"), 1));
+        assert_has(&found[0], &["`AssertionError: user * has paid the order twice`"]);
+    }
+}
+
+#[test]
+fn a_request_that_the_test_repeats_in_any_case_is_no_resend() {
+    let project = project("repeated-by-test", &[]);
+    let test =
+        "t counts 'done=0; for i in 1 2; do post /add/a?1 && done=$((done + 1)); done; is a $done && [ $done = 2 ]'";
+    write_tests(&project, &["export TRIES=1", test]);
+    file(&project.0, "s.toml", &without("patterns"));
+    assert_has(&one_screen(&project.0, "hunt s.toml --from=0 --runs=9", 0), &["2 to review", "nothing retried"]);
+}
+
+#[test]
+fn a_client_that_reports_the_error_may_still_have_retried() {
+    let project = store("reported-and-resent", "REPORTS=1 ./pipeline SET 1 a");
+    let report = project.expect(&["test", "--from=0", "--", "sh", "tests.sh"], 0);
+    assert!(report.contains("; no test survived a lost response") && !report.contains("nothing retried"), "{report}");
+}
+
+#[test]
+fn a_late_report_may_have_namesakes_in_another_order() {
+    let project = store("namesakes", "");
+    let tests = r#"send INCR add a; said=$(once a) && mark=✓ || mark=✕; echo "[shaketable] $mark adds (0 ms)"
+        send SET 1 b; echo "[shaketable] ✓ adds (0 ms)"
+        echo "  ✓ adds (1 ms)"; echo "    $mark adds (1 ms)"; echo "$said"; [ $mark = ✓ ]"#;
+    file(&project.0, "tests.sh", &format!("{FUNCTIONS}\n{tests}\n"));
+    let found = full_findings(&test(&project, "--from=0", 1));
+    assert_has(&found[0], &["the test `adds` fails when the response to `INCR` is lost, with"]);
+}
+
+#[test]
 fn a_case_follows_an_edit_of_its_script() {
     let project = store("edited-script", "send EVAL add a; once a");
     keep(&project, &test(&project, "--from=0", 1));

@@ -59,8 +59,9 @@ fn list_of(name: &'static str, states: &[State], suspects: Vec<String>) -> ListP
         // A suspect needs no run of its own if a similar trial has failed.
         failed: count(&[State::Failed, State::Suspected]) - suspects.len(),
         survived: None,
+        has_resend: false,
         // The test of an overshadowed fault has passed too, and a failure needs a retry.
-        has_no_retry: count(&[State::ErrorReached, State::Unclear, State::NeedsCase, State::ToReview]) > 0
+        has_only_errors: count(&[State::ErrorReached, State::Unclear, State::NeedsCase, State::ToReview]) > 0
             && count(&[State::Tolerated, State::Overshadowed, State::Isolated, State::Suspected, State::Failed]) == 0,
         to_review: count(&[State::Unclear, State::NeedsCase, State::ToReview]),
         inconclusive: count(&[State::Undecided, State::Flaky]),
@@ -92,6 +93,7 @@ impl Lane {
         sites.all = sites.all.saturating_add(self.sites.summary(scenario).map_or(0, |summary| summary.omitted));
         let states = self.requests.states();
         let mut requests = list_of("lost responses", &states, self.requests.suspects().map(describe_site).collect());
+        requests.has_resend = self.requests.has_resend;
         requests.survived = scenario.has_suite().then(|| states.iter().filter(|it| **it == State::Tolerated).count());
         let mut lists = vec![
             list_of("concurrent requests", &self.races.states(), Vec::new()),

@@ -35,6 +35,9 @@ pub(crate) struct RequestList {
     /// The shape of each fault after which no later test reached its site.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     endings: Vec<RequestShape>,
+    /// Whether a suite has sent a request again after its fault.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_resend: bool,
     /// Whether a failure stands only for the similar requests of its own test.
     #[serde(skip)]
     pub(super) confirms_each_test: bool,
@@ -140,6 +143,7 @@ impl RequestList {
         let observations = sites.iter().enumerate().map(observe);
         self.trials.record(&Vec::from_iter(sites.iter().zip(observations)), is_alone);
 
+        self.has_resend |= RequestReport::of(ran.diagnosis).is_some_and(|report| report.has_resend);
         let failures = RequestReport::of(ran.diagnosis).map_or(&[][..], |report| &report.failures);
         for (site, failure) in sites.iter().zip(failures).filter(|(_, failure)| failure.is_some()) {
             self.trials.trials_mut().filter(|known| *known == site).for_each(|known| known.failure = *failure);
@@ -160,6 +164,7 @@ impl RequestList {
         if self.is_empty() {
             (self.ignored, self.endings) = (other.ignored, other.endings);
         }
+        self.has_resend |= other.has_resend;
         self.trials.merge(other.trials);
     }
 

@@ -138,6 +138,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         sites,
         observations: Vec::new(),
         failures: Vec::new(),
+        has_resend: false,
         cleared: start.passing(),
         baseline: Some(start),
         writers: races::writers(run, observed),

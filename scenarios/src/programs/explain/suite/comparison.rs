@@ -12,7 +12,7 @@ use super::repetition::{generalize, repeat};
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::is_under_review;
 use crate::programs::machine::suite::{Attempt, Observed};
-use crate::programs::machine::traffic::Hit;
+use crate::programs::machine::traffic::{Hit, RequestLog};
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{LOSE_RESPONSE, REFUSE_REQUEST, RequestReport, SuiteCause};
 use crate::runtime::story::extend_lead;
@@ -32,7 +32,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     // A flaky test may stand before one that shows a bug, so the run is judged again without it.
     let (faults, hits, mut judgements) = 'judge: loop {
         let baseline = Baseline(&without_faults);
-        let (mut faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline);
+        let (mut faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline, &requests);
         // Only a screening has planned its faults for the requests of the baseline. Nothing can
         // have displaced its first one.
         for (fault, hit) in faults.iter_mut().zip(&hits).skip(1).filter(|_| run.is_suite_disabled()) {
@@ -111,7 +111,8 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     for doubtful in judgements.iter().filter(|judgement| !is_harmless(&judgement.observation)) {
         cleared.retain(|test| Some(test) != doubtful.witness.as_ref());
     }
-    Ok(RequestReport { observations, failures, cleared, ..RequestReport::default() })
+    let has_resend = faults.iter().any(|fault| fault.is_resent);
+    Ok(RequestReport { observations, failures, has_resend, cleared, ..RequestReport::default() })
 }
 
 /// Returns whether a saved case has this request and this message, so that neither has a value.
@@ -140,6 +141,7 @@ fn faults_of<'a>(
     applied: &[InjectedFault],
     observed: &'a Observed,
     baseline: Baseline<'_>,
+    calm: &RequestLog,
 ) -> (Vec<Fault>, Vec<Option<&'a Hit>>) {
     let convert = |(number, fault): (usize, &InjectedFault)| {
         let selector =
@@ -147,7 +149,8 @@ fn faults_of<'a>(
         let hit = observed.requests.hits.iter().find(|hit| hit.fault == number && fault.acted > 0);
         let after_test = hit.map(|hit| hit.after_test.clone().unwrap_or_default()).or(selector.after_test);
         let tests = after_test.map(|name| baseline.tests_after(&name)).unwrap_or_default();
-        let (loses_response, is_resent) = (fault.kind == LOSE_RESPONSE, hit.is_some_and(Hit::is_resent));
+        let (loses_response, is_resent) =
+            (fault.kind == LOSE_RESPONSE, hit.is_some_and(|hit| hit.is_resent(selector.nth, calm)));
         Some((Fault { tests, has_hit: hit.is_some(), is_displaced: false, loses_response, is_resent }, hit))
     };
     applied.iter().enumerate().filter_map(convert).unzip()

@@ -113,19 +113,31 @@ impl Failure<'_> {
         message::statements(&lines).filter(|line| ASSERTION.is_match(line)).filter(is_own).map(str::trim).collect()
     }
 
-    /// Masks the values in one of its messages. If all assertions have that message, the source
-    /// code of this one takes its place.
+    /// Returns the lines before one of its messages, and the others.
+    fn around(&self, message: &str) -> (Vec<&str>, Vec<&str>) {
+        let mut before = self.lines();
+        let after = before.split_off(before.iter().rposition(|line| line.contains(message)).unwrap_or(0));
+        (before, after)
+    }
+
+    /// Masks the values in one of its messages.
     pub(super) fn masked(&self, message: &str) -> String {
-        let lines = self.lines();
-        let (before, after) = lines.split_at(lines.iter().rposition(|line| line.contains(message)).unwrap_or(0));
-        let source = if message.starts_with("expect(") {
-            // Jest marks the line in an excerpt.
-            after.iter().find_map(|line| Some(line.trim_start().strip_prefix("> ")?.split_once(" | ")?.1.trim()))
-        } else {
-            let is_bare = matches!(Vec::from_iter(message.split(' '))[..], ["AssertionError:", _, "!=" | "==", _]);
-            before.iter().map(|line| line.trim()).rfind(|line| is_bare && line.starts_with("self.assert"))
+        message::masked(message, &self.around(message).0)
+    }
+
+    /// Returns the source code of the assertion that has a message, if the runner quotes it.
+    pub(super) fn source(&self, message: &str) -> Option<&str> {
+        let (before, after) = self.around(message);
+        let jest = || after.iter().find_map(|line| Some(line.trim_start().strip_prefix("> ")?.split_once(" | ")?.1));
+        let is_caret = |line: &str| line.trim_start().strip_prefix('|').is_some_and(|rest| rest.trim() == "^");
+        let vitest = || Some(after.windows(2).find(|pair| is_caret(pair[1]))?[0].split_once("| ")?.1);
+        let rspec = || before.iter().rev().find_map(|line| Some(line.split_once("Failure/Error: ")?.1));
+        let python = || {
+            let traceback = before.iter().rev().take_while(|line| line.starts_with(' ')).map(|line| line.trim());
+            // The inner ones are those of libraries.
+            traceback.filter(|line| line.starts_with("self.assert") || line.starts_with("assert ")).last()
         };
-        source.map_or_else(|| message::masked(message, before), str::to_owned)
+        ASSERTION.find(message).and_then(|_| jest().or_else(vitest).or_else(rspec).or_else(python)).map(str::trim)
     }
 
     pub(super) fn message(&self) -> Option<String> {
@@ -175,19 +187,22 @@ mod tests {
     }
 
     #[test]
-    fn an_assertion_without_a_message_is_known_by_its_source() {
-        let jest = "expect(received).toBe(expected)";
-        for (report, message, expected) in [
-            (format!("  {jest}\n  14 | add();\n> 15 |   expect(bill).toBe(1);"), jest, "expect(bill).toBe(1);"),
+    fn the_source_of_an_assertion_is_found_in_the_report() {
+        for (before, message, after, expected) in [
+            ("", "expect(received).toBe(expected)", "  14 | add();\n> 15 |   expect(a);", Some("expect(a);")),
+            ("", "AssertionError: expected 2", " 3| add();\n 4|   expect(a)\n  |   ^\n 5| }", Some("expect(a)")),
+            ("  Failure/Error: expect(a).to eq 1\n", "expected: 1, got: 2", "", Some("expect(a).to eq 1")),
             (
-                "  self.assertEqual(a, 1)\nAssertionError: 2 != 1".into(),
-                "AssertionError: 2 != 1",
-                "self.assertEqual(a, 1)",
+                "  self.assertIn(a, b)\n  self.assertTrue(c)",
+                "AssertionError: 2 not found",
+                "",
+                Some("self.assertIn(a, b)"),
             ),
-            ("  self.assertTrue(a)\nAssertionError: no [a]".into(), "AssertionError: no [a]", "AssertionError: no *"),
+            ("  assert a\nAssertionError\nTraceback:\n  fail()", "AssertionError: lost", "", None),
+            ("", "Error: billed twice", "> 15 |   throw error;", None),
         ] {
-            let lines = Vec::from_iter(report.lines().map(String::from));
-            assert_eq!(Failure { lines: &lines, expiry: None }.masked(message), expected);
+            let lines = Vec::from_iter(format!("{before}\n{message}\n{after}").lines().map(String::from));
+            assert_eq!(Failure { lines: &lines, expiry: None }.source(message), expected);
         }
     }
 

@@ -4,8 +4,9 @@ use shaketable_verdicts::suite::comparison::{Comparison, Fault};
 use shaketable_verdicts::suite::{Baseline, Test};
 
 use super::Finding;
-use super::identity::{self, Identity, Words};
+use super::identity::{self, Identity};
 use super::repetition::Candidate;
+use super::words::Words;
 use crate::programs::explain::cause::template;
 use crate::programs::explain::controls::Examination;
 use crate::programs::machine::payloads;

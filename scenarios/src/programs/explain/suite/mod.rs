@@ -17,6 +17,7 @@ mod identity;
 mod recovery;
 mod repetition;
 mod unnamed;
+mod words;
 
 use std::sync::Arc;
 

@@ -9,7 +9,8 @@ use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::{Baseline, QUICK_SEEDS, Repeat, Repeated, Repetition, Start, Status, Test};
 use shaketable_verdicts::trials::Observation;
 
-use super::identity::{Identity, Words};
+use super::identity::Identity;
+use super::words::Words;
 use crate::programs::explain::controls::Examination;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::{Hit, RequestLog};
@@ -157,7 +158,7 @@ impl Candidate<'_> {
         let failed = suite_of(&outcome).filter(|(other, _)| self.has_failed(calm, Baseline(calm), other));
         let recurrence =
             failed.map(|(other, log)| Recurrence { hits: log.hits, messages: self.messages(calm, &other) });
-        let has_assertion = |own: &Words, it: &Recurrence| it.messages.iter().any(|it| own.differences(it).is_some());
+        let has_assertion = |own: &Words, it: &Recurrence| it.messages.iter().any(|it| own.distance(it).is_some());
         Ok(recurrence.filter(|recurrence| self.assertion.is_none_or(|own| has_assertion(own, recurrence))))
     }
 

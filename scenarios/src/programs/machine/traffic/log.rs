@@ -56,6 +56,8 @@ pub(in crate::programs) struct Hit {
     pub(in crate::programs) context: u64,
     /// The next requests of its kind, which include any resend.
     pub(in crate::programs) followers: Vec<Exchange>,
+    /// How often its test has repeated it on another connection.
+    repeats: usize,
     /// In a suite: the requests of its connection since that was last idle, each with its resend.
     pipeline: Vec<(Exchange, Option<Exchange>)>,
 }
@@ -70,10 +72,20 @@ impl Hit {
         if has_own && resent.len() > 1 { resent } else { Vec::new() }
     }
 
-    pub(in crate::programs) fn is_resent(&self) -> bool {
+    /// Returns whether it recurs more often than in `calm`, which has the requests without faults.
+    /// A test may repeat a request in any case. `nth` is its number among those of its kind.
+    pub(in crate::programs) fn is_resent(&self, nth: u64, calm: &RequestLog) -> bool {
+        let writes = calm.writes.iter().map(|(site, _)| site).zip(&calm.contents).filter(|(site, _)| {
+            let route = (self.route.0.index(), self.route.1.index());
+            (site.shape.caller, site.shape.server) == route && site.after_test == self.after_test
+        });
+        let later = writes.skip_while(|(site, _)| site.shape.kind != self.kind || site.nth != nth).skip(1);
+        self.repeats > later.filter(|(site, content)| self.is_repeated_by(&site.shape.kind, **content)).count()
+    }
+
+    fn is_repeated_by(&self, kind: &str, content: u64) -> bool {
         // A client that has reconnected may send a script instead of its hash.
-        let is_same = |other: &Exchange| other.content == self.exchange.content || other.class.kind != self.kind;
-        self.followers.iter().any(is_same) || !self.resent_together().is_empty()
+        is_related(&self.kind, kind) && (content == self.exchange.content || kind != self.kind)
     }
 
     fn on_request(&mut self, exchange: &Exchange) {
@@ -82,6 +94,7 @@ impl Hit {
             self.pipeline.extend((self.pipeline.len() < 2 * MAX_PIPELINE).then(|| (exchange.clone(), None)));
             return;
         }
+        self.repeats += usize::from(self.is_repeated_by(&exchange.class.kind, exchange.content));
         if self.followers.len() < MAX_FOLLOWERS && is_related(&self.kind, &exchange.class.kind) {
             self.followers.push(exchange.clone());
         }
@@ -220,6 +233,16 @@ impl RequestLog {
         let pipeline = self.pipelines.get(&key.0).into_iter().flatten().map(|first| (first.clone(), None)).collect();
         let (kind, after_test) = (class.kind.clone(), self.after_test.clone());
         let context = self.unanswered.get(&key).map_or(0, |(.., context)| *context);
-        self.hits.push(Hit { fault, route, kind, after_test, exchange, context, followers: Vec::new(), pipeline });
+        self.hits.push(Hit {
+            fault,
+            route,
+            kind,
+            after_test,
+            exchange,
+            context,
+            followers: Vec::new(),
+            repeats: 0,
+            pipeline,
+        });
     }
 }
