@@ -3,8 +3,8 @@
 //! A protocol is a folder here and one line each in [`all`] and [`CATALOGUE`]. Its planted bugs are
 //! listed in its own folder.
 //!
-//! The protocols' modules are implementation details, which only `make doc` shows. Each opens with an
-//! overview of its algorithm. Their released items remain available.
+//! The protocols' modules are implementation details, which only `make doc` shows. Each opens with
+//! an overview of its algorithm. Their released items remain available.
 
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::node::Milestone;

@@ -1,8 +1,8 @@
 //! Deterministic simulation testing for distributed protocols that you write in Rust.
 //!
 //! Implement [`Node`] for your server, describe it with a [`Protocol`], and add that to a
-//! [`Program`]. Shaketable then supplies the network, disks, clocks and clients, injects faults, and
-//! checks the clients' history. Every failure replays exactly from its seed.
+//! [`Program`]. Shaketable then supplies the network, disks, clocks and clients, injects faults,
+//! and checks the clients' history. Every failure replays exactly from its seed.
 //!
 //! # Example
 //!
@@ -70,8 +70,9 @@
 //! }
 //! ```
 //!
-//! [`Program::test`] runs each scenario as a test. [`Program::main`] instead provides every command,
-//! such as `run`, `replay`, `shrink` and `hunt`. Scenarios are usually files in `scenarios/`.
+//! [`Program::test`] runs each scenario as a test. [`Program::main`] instead provides every
+//! command, such as `run`, `replay`, `shrink` and `hunt`. Scenarios are usually files in
+//! `scenarios/`.
 //!
 //! `shaketable new NAME` creates a crate with a replicated protocol, which
 //! `docs/guides/your-protocol.md` explains. The built-in program is made in the same way

@@ -43,7 +43,8 @@ pub struct ListProgress {
     pub tried: usize,
     /// Those that have failed.
     pub failed: usize,
-    /// Those whose tests have passed despite the fault. Only the lost responses of a suite count them.
+    /// Those whose tests have passed despite the fault. Only the lost responses of a suite count
+    /// them.
     pub survived: Option<usize>,
     /// Whether faults have failed tests, and none has been survived or shows a bug.
     pub has_only_errors: bool,

@@ -73,7 +73,8 @@ impl Host {
         host
     }
 
-    /// A service that copies its whole directory, and fails after a second unless `/current` exists.
+    /// A service that copies its whole directory, and fails after a second unless `/current`
+    /// exists.
     fn copying_all(name: &str) -> Host {
         let dockerfile =
             "FROM steps\nCOPY . /\nCMD [\"/steps\", \"sleep\", \"1\", \"has\", \"/current\", \"sleep\", \"999\"]\n";

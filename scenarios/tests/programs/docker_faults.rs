@@ -20,7 +20,8 @@ impl Stack {
         Stack(services)
     }
 
-    /// Writes services, each with its program, its mode and further keys. `lines` follow `[program]`.
+    /// Writes services, each with its program, its mode and further keys. `lines` follow
+    /// `[program]`.
     fn write(&self, services: &[(&str, &str, &str)], lines: &str) -> &Services {
         self.0.write(&[], lines);
         let service = |(name, mode, keys): &(&str, &str, &str)| {

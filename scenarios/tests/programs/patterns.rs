@@ -222,7 +222,8 @@ fn every_action_has_a_case_and_each_short_fault_precedes_the_long_ones() {
         |name: &str| CONDITIONS.iter().fold(name, |name, condition| name.trim_end_matches(condition)).to_owned();
     let listed: BTreeSet<String> = services.list.iter().chain(&cluster.list).map(|(name, _)| action(name)).collect();
     let cases = SERVICE_CASES.iter().chain(&CLUSTER_CASES).map(|case| case.0);
-    // These have tests of their own, the last three in `docker_faults`. So has `clock skew`, which needs a shared clock.
+    // These have tests of their own, the last three in `docker_faults`. So has `clock skew`, which
+    // needs a shared clock.
     let others = ["preemption", "late member", "unordered restart", "new addresses of all", "paused processes"];
     assert_eq!(listed, cases.chain(others).map(action).collect());
 

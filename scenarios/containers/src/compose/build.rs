@@ -125,7 +125,8 @@ impl Reader<'_> {
         }
     }
 
-    /// Returns each image that the project can build, with its service. Enabled services come first.
+    /// Returns each image that the project can build, with its service. Enabled services come
+    /// first.
     fn builders(&mut self, sections: &Sections, project: &str) -> Vec<(String, String)> {
         let mut builders = Vec::new();
         for service in sections.get("services").iter().filter(|service| has_build(service)) {

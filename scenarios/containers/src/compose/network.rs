@@ -270,7 +270,8 @@ impl Reader<'_> {
         Ok(subnet.filter(|subnet| !subnet.value.contains(':')).map(|subnet| Ipam { subnet, range, gateway, reserved }))
     }
 
-    /// Gives each service the subnet of its fixed address, or else the first that its networks have.
+    /// Gives each service the subnet of its fixed address, or else the first that its networks
+    /// have.
     fn choose_subnets(
         &mut self,
         definitions: &[Definition],

@@ -164,8 +164,8 @@ impl ExecutionModel {
     }
 }
 
-/// Returns whether an unparsed `[program]` has the feature `MeasuredContainers`, on which the settings
-/// that a Compose file implies depend.
+/// Returns whether an unparsed `[program]` has the feature `MeasuredContainers`, on which the
+/// settings that a Compose file implies depend.
 pub(crate) fn has_measured_containers(program: &Raw) -> bool {
     let version = match program.get(KEY) {
         Some(&Raw { kind: RawKind::Int(version), .. }) => u64::try_from(version).unwrap_or(OLDEST),

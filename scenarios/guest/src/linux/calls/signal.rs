@@ -53,8 +53,8 @@ impl Kernel {
         }
     }
 
-    /// Sends a signal to the supervisor's `init`. In a container, it acts as Docker's, which has the
-    /// program's initial user. Elsewhere it has no handlers.
+    /// Sends a signal to the supervisor's `init`. In a container, it acts as Docker's, which has
+    /// the program's initial user. Elsewhere it has no handlers.
     fn signal_init(&mut self, call: &Call, signal: i32) -> Reply {
         let container = &self.config.container;
         if !(0..=LAST_SIGNAL).contains(&signal) {

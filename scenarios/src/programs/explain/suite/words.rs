@@ -144,7 +144,7 @@ mod tests {
         assert_eq!(generalized("no key tmp.abc", &["no key tmp.a1c"]), generalized("no key tmp.7bc", &[]));
         assert_eq!(generalized("wrong stock", &["wrong bill", "wrong stock", "it has timed out"]), "wrong stock");
         assert_eq!(generalized("wrong stock", &["it has timed out", ""]), "wrong stock");
-        assert_eq!(generalized("no `a/b` in /home/ann/shop.rb", &[]), "no 'a/b' in *");
+        assert_eq!(generalized("no `a/b` in /srv/app/shop.rb", &[]), "no 'a/b' in *");
     }
 
     #[test]

@@ -47,7 +47,8 @@ pub(in crate::programs) struct Attempt {
     pub(in crate::programs) duration: Span,
     /// Why it was killed, if it was.
     pub(in crate::programs) expiry: Option<String>,
-    /// Whether verdicts and causes use the messages of its failures. Older cases keep their results.
+    /// Whether verdicts and causes use the messages of its failures. Older cases keep their
+    /// results.
     pub(in crate::programs) has_details: bool,
 }
 

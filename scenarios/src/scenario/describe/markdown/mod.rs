@@ -79,7 +79,8 @@ fn summary(meaning: &Meaning) -> &'static str {
     }
 }
 
-/// Returns the heading for a kind: "a part of regression cases" becomes "Parts of regression cases".
+/// Returns the heading for a kind: "a part of regression cases" becomes "Parts of regression
+/// cases".
 fn plural(kind: &str) -> String {
     let (_article, kind) = kind.split_once(' ').expect("a kind has an article");
     let kind = kind.split(", ").next().unwrap_or(kind);

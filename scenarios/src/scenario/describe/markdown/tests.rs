@@ -110,7 +110,8 @@ fn every_key_and_fault_has_a_heading_and_an_example() {
     assert!(missing.is_empty(), "{missing:#?}");
 }
 
-/// Each scenario of programs has a descriptor of its own, so only loading it reveals its properties.
+/// Each scenario of programs has a descriptor of its own, so only loading it reveals its
+/// properties.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "programs need Linux")]
 fn the_examples_load_and_each_of_their_properties_has_an_entry() {

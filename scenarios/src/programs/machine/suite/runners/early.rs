@@ -26,7 +26,8 @@ impl Early {
     pub(super) fn on_report(&mut self, printed: &str, status: Status) -> Option<usize> {
         self.subtests.clear();
         let index = self.unreported.get_mut(printed).and_then(|namesakes| {
-            // Jest reports the tests of a group before those of its subgroups, whatever their order.
+            // Jest reports the tests of a group before those of its subgroups, whatever their
+            // order.
             let position = namesakes.iter().position(|(_, early)| *early == status);
             Some(namesakes.remove(position.unwrap_or(0))?.0)
         });
