@@ -269,7 +269,7 @@ fn a_missing_path_is_reported() {
     }
     let bad = [
         "`sim/src/absent`".to_owned(),
-        "`absent.rs`".to_owned(),
+        "`nonexistent.rs`".to_owned(),
         "`docs/ABSENT.md`".to_owned(),
         "`shaketable run scenarios/absent/*.toml`".to_owned(),
         "```text\n$ shaketable run scenarios/absent.toml\n```".to_owned(),

@@ -212,7 +212,8 @@ impl Generator {
 
     fn fault(&mut self, kind: &'static FaultType) -> PlannedFault {
         let mut args = Args::defaults(kind.params);
-        for param in kind.params {
+        // Only programs have processes that can pause alone.
+        for param in kind.params.iter().filter(|param| (kind.name, param.name) != ("pause", "only")) {
             let odds = if matches!(param.default, DefaultValue::Absent) { 20 } else { 60 };
             if matches!(param.default, DefaultValue::Required) || percent(&mut self.rng, odds) {
                 self.value(param).into_iter().for_each(|value| args.set(param.name, value));
