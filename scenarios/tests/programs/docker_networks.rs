@@ -213,3 +213,13 @@ fn etc_hosts_is_a_mount_point_of_root() {
     let services = bridge.write("", &both, MODEL_6);
     assert_eq!([services.log("admin"), services.log("app")], ["ok|ok|ok|ok", "ok"]);
 }
+
+/// Released hunt states have no subnet in the identity of their scenario.
+#[test]
+fn a_hunt_restarts_in_its_folder_after_its_subnet_has_changed() {
+    let bridge = Bridge::new("stored-hunt");
+    let command = "hunt s.toml --strategy=file --from=0 --runs=1 --out=hunt";
+    let hunt = |networks| bridge.write(networks, &[("app", "", "")], "").expect(command, 0);
+    hunt("");
+    assert_has(&hunt(SUBNET), &["the tested system has changed"]);
+}

@@ -106,9 +106,9 @@ impl Program {
         }
         let mut description = format!("{:?}", members.into_values().collect::<BTreeSet<_>>());
         for group in &self.groups {
-            let Networking { pool, has_ipv6, .. } = &group.software.service.network;
-            if pool.is_some() || *has_ipv6 {
-                description += &format!("{} {pool:?} {has_ipv6};", group.name);
+            let Networking { pool, has_ipv6, hostname, .. } = &group.software.service.network;
+            if pool.is_some() || *has_ipv6 || hostname.is_some() {
+                description += &format!("{} {pool:?} {has_ipv6} {hostname:?};", group.name);
             }
         }
         description

@@ -36,7 +36,8 @@ pub(super) fn identifying_keys(config: &Args) -> Args {
 /// Omits the keys for Compose settings that were ignored when older identities were stored. The
 /// identity of the tested system covers them.
 fn identifying_groups(groups: &Value) -> Value {
-    const OMITTED: &[&str] = &["container-name", "networks", "publish", "restart-after-outage", "process"];
+    const OMITTED: &[&str] =
+        &["container-name", "networks", "publish", "restart-after-outage", "process", "ipam", "hostname"];
     let Value::Table(groups) = groups else { return groups.clone() };
     let mut kept = Args::default();
     for (name, _) in groups.iter() {
