@@ -65,7 +65,8 @@ pub(super) fn predicate(failure: &Failure<'_>, change: &DataChange<'_>) -> Strin
         (ChangeKind::Lose, _) => {
             let older = after.map(|older| format!(", and is back at {}", value(failure, older)));
             let verb = if is_restart { "restarts without" } else { "removes" };
-            let synced = if is_restart && was_synced(failure, change) { ", which it had synced" } else { "" };
+            let is_synced = is_restart && was_synced(failure, change);
+            let synced = if is_synced { ", although it had synced the writes of that step" } else { "" };
             format!("{verb} {what}{synced}{}", older.unwrap_or_default())
         }
         (ChangeKind::Commit, _) => format!("commits {what}"),
@@ -92,7 +93,8 @@ pub(super) fn predicate(failure: &Failure<'_>, change: &DataChange<'_>) -> Strin
     }
 }
 
-/// Returns whether a node had written and synced a value before the restart that loses it.
+/// Returns whether the event that stored a value has writes, which were synced before the restart
+/// that loses it. The trace does not show whether they contain the value.
 fn was_synced(failure: &Failure<'_>, loss: &DataChange<'_>) -> bool {
     let Transition { lane, column, event: restart, .. } = loss.transition;
     let earlier = failure.dispute.iter().flat_map(|dispute| &dispute.changes).rev();
@@ -110,11 +112,13 @@ fn was_synced(failure: &Failure<'_>, loss: &DataChange<'_>) -> bool {
 /// Returns whether a node stores a value only in memory. An event whose details were dropped may
 /// have written anything.
 pub(super) fn is_volatile(failure: &Failure<'_>, change: &DataChange<'_>) -> bool {
-    let event = failure.recording.event(change.transition.event);
+    let Transition { lane, event: place, .. } = change.transition;
+    let event = failure.recording.event(place);
     matches!(change.transition.after, Held::Value(_, Stage::Stored))
         && !event.detail.is_empty()
         && !writes(event)
         && !event.detail.contains("\"compact to ")
+        && synced_until(failure, lane, place) < Some(place)
 }
 
 /// Describes the changes of one event.

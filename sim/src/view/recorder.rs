@@ -34,7 +34,10 @@ pub(super) struct NodeData {
     lists: Vec<usize>,
     /// Whether the node has shown its data since it started.
     is_running: bool,
-    written: u64,
+    /// The number of writes after its previous event, if it has had one.
+    written: Option<u64>,
+    /// The event in which its last sync completed.
+    last_sync: Option<u64>,
     /// The events with unsynced changes, each with the write that must become durable.
     /// Invariant: both ascend.
     unsynced: VecDeque<(u64, u64)>,
@@ -58,7 +61,7 @@ impl DataRecorder {
     /// details has, such as a vote.
     pub(crate) fn record(
         &mut self,
-        (id, event): (NodeId, u64),
+        (id, event, cause): (NodeId, u64, Option<u64>),
         (disk, has_changed): (DiskPosition, bool),
         epoch_name: &str,
         show: &dyn Fn(&mut View<'_>),
@@ -71,9 +74,9 @@ impl DataRecorder {
         let is_stored = |update: &Update| matches!(update, Update::Entry(..) | Update::Key(..) | Update::Ring(_));
         let has_data = !node.logs.is_empty() || !node.tables.is_empty() || node.ring.is_some();
         if has_data && (has_changed || updates.iter().any(is_stored)) {
-            node.note_change(event, disk);
+            node.note_change(event, cause, disk);
         }
-        (node.written, node.is_running) = (disk.written, true);
+        (node.written, node.is_running) = (Some(disk.written), true);
         updates.extend(node.synced(disk));
         if epoch_name != "epoch" && !mem::replace(&mut self.has_named_epoch, true) {
             updates.insert(0, Update::EpochName(epoch_name.to_owned()));
@@ -82,8 +85,10 @@ impl DataRecorder {
     }
 
     /// Returns which changes a sync has made durable, if any.
-    pub(crate) fn synced(&mut self, id: NodeId, disk: DiskPosition) -> Option<Update> {
-        self.nodes.get_mut(&id)?.synced(disk)
+    pub(crate) fn synced(&mut self, (id, event): (NodeId, u64), disk: DiskPosition) -> Option<Update> {
+        let node = self.nodes.get_mut(&id)?;
+        node.last_sync = Some(event);
+        node.synced(disk)
     }
 
     /// The node's next data is compared in full with its data before the crash.
@@ -102,10 +107,18 @@ impl Table {
 }
 
 impl NodeData {
-    /// A change is durable once a write of its event is, or else the node's next write. After a
-    /// restart, all data comes from the disk.
-    fn note_change(&mut self, event: u64, disk: DiskPosition) {
-        let needed = disk.written + u64::from(self.is_running && disk.written == self.written);
+    /// A change is durable once a write of its event is, or else the node's next write.
+    fn note_change(&mut self, event: u64, cause: Option<u64>, disk: DiskPosition) {
+        let needed = match self.written {
+            // After a restart, all data comes from the earlier writes.
+            Some(before) if !self.is_running => before.min(disk.written),
+            Some(before) if before == disk.written => {
+                // A node may also write first, and change its data when the sync has completed.
+                let has_waited = cause.is_some() && cause == self.last_sync;
+                if has_waited { disk.durable } else { disk.written + 1 }
+            }
+            _ => disk.written,
+        };
         while self.unsynced.pop_back_if(|(write, _)| *write >= needed).is_some() {}
         self.unsynced.push_back((needed, event));
     }

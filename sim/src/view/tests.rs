@@ -7,7 +7,7 @@ const NODE: NodeId = NodeId::at(0);
 /// Shows data in an event, after which the disk has these written and durable positions.
 fn record(recorder: &mut DataRecorder, event: u64, disk: (u64, u64), show: impl Fn(&mut View<'_>)) -> Vec<Update> {
     let disk = DiskPosition { written: disk.0, durable: disk.1 };
-    recorder.record((NODE, event), (disk, false), "epoch", &show)
+    recorder.record((NODE, event, None), (disk, false), "epoch", &show)
 }
 
 fn log(terms: &[u64]) -> impl Fn(&mut View<'_>) {
@@ -79,9 +79,29 @@ fn a_change_is_synced_with_its_own_write_or_else_with_the_next() {
     record(recorder, 1, (0, 0), log(&[]));
     record(recorder, 2, (1, 0), log(&[1]));
     record(recorder, 3, (1, 0), log(&[1, 1]));
-    assert_eq!(recorder.synced(NODE, durable(0)), None);
-    assert_eq!(recorder.synced(NODE, durable(1)), Some(Update::Synced(2)), "event 3 wrote nothing");
-    assert_eq!(recorder.synced(NODE, durable(2)), Some(Update::Synced(3)));
+    assert_eq!(recorder.synced((NODE, 4), durable(0)), None);
+    assert_eq!(recorder.synced((NODE, 4), durable(1)), Some(Update::Synced(2)), "event 3 wrote nothing");
+    assert_eq!(recorder.synced((NODE, 4), durable(2)), Some(Update::Synced(3)));
+}
+
+#[test]
+fn a_change_that_has_waited_for_a_sync_is_durable() {
+    let (recorder, disk) = (&mut DataRecorder::default(), DiskPosition { written: 1, durable: 1 });
+    record(recorder, 1, (0, 0), log(&[]));
+    record(recorder, 2, (1, 0), log(&[]));
+    recorder.synced((NODE, 3), disk);
+    let updates = recorder.record((NODE, 4, Some(3)), (disk, false), "epoch", &log(&[1]));
+    assert_eq!(updates.last(), Some(&Update::Synced(4)));
+    let updates = recorder.record((NODE, 5, Some(4)), (disk, false), "epoch", &log(&[1, 1]));
+    assert_eq!(updates.last(), Some(&entry(2, 1)));
+}
+
+#[test]
+fn restored_data_is_durable_although_the_restart_writes() {
+    let recorder = &mut DataRecorder::default();
+    record(recorder, 1, (1, 0), log(&[2]));
+    recorder.crashed(NODE);
+    assert_eq!(record(recorder, 2, (2, 1), log(&[1])), [entry(1, 1), Update::Synced(2)]);
 }
 
 #[test]

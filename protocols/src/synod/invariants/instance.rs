@@ -352,7 +352,8 @@ impl Instance {
         }
         self.decided.insert(id, (decided, self.seen(id)));
         if !self.chosen().any(|(ballot, value)| value == decided || self.rivals.contains(&(ballot, decided))) {
-            let story = format!("{id} learns a value that no majority accepted in a single ballot");
+            let story =
+                format!("{id} learns a value, but has not heard that a majority accepted it in a single ballot");
             let last_vote =
                 |seen: &Seen| seen.accepted.values().rfind(|(value, _)| *value == decided).map(|(_, by)| *by);
             let violation = InvariantViolation::new(CHOSEN_BY_MAJORITY, story);
