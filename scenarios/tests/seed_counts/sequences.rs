@@ -46,6 +46,22 @@ fn events_of_every_kind_match_in_their_causal_order() {
 }
 
 #[test]
+fn a_message_to_the_leader_matches_although_it_deposes_the_leader() {
+    let request = "{ on-message = { kind = 'RequestVote', from = 'n2', to = 'leader' } }";
+    let run = |items: String, code| {
+        let scenario = format!("{HANDOVER}network.delay = '5ms'\nexpect.sequence = [{N1}, {items}]");
+        text(&project("sequence-deposing", &scenario), "run s.toml", code)
+    };
+    run(format!("{request}, {N2}"), 0);
+    assert_has(&run(format!("{{ not = {request} }}"), 1), &["n1 received `RequestVote`"]);
+}
+
+#[test]
+fn any_node_can_have_the_role_that_accompanies_a_count() {
+    run("role-and-count", &["{ returns = 'c1#1' }", "{ when = { role = 'follower', completed = 1 } }"], 0);
+}
+
+#[test]
 fn a_miss_names_the_event_and_what_happened_instead() {
     let cases: [(&[&str], &[&str]); 8] = [
         (
@@ -76,8 +92,10 @@ fn invalid_events_are_rejected() {
         ("{ when = { node = 'n1' } }", "has no condition"),
         ("{ when = { node = 'leader', role = 'leader' } }", "must name one node"),
         ("{ when = { node = 'n4', role = 'leader' } }", "there is no node `n4`"),
+        ("{ when = { node = 'n2', leader-changes = 1 } }", "`node` has no effect"),
         ("{ after = 'snapshot-taken' }", "has no milestone"),
         ("{ not = { on-message = { kind = 'Votes' } } }", "did you mean `Vote`?"),
+        ("{ not = { on-message = { kind = 'Vote', to = 'it' } } }", "no trigger to refer to"),
         ("{ returns = '7' }", "does not begin with an operation"),
         ("{ returns = 'c1#0' }", "does not begin with an operation"),
         ("{ on-message = { kind = 'Vote', from = 'n1', to = 'n1' } }", "messages to itself"),

@@ -184,7 +184,7 @@ impl Core<'_> {
                 same_if(result.is_empty() || *result == sequence.result)
             }
             (None, None, TriggerEvent::Change(node)) => match item.has_counts() {
-                true if fits(item.node.unwrap_or(node)) => Relation::Same,
+                true if NodeId::all(self.plan.nodes).any(fits) => Relation::Same,
                 false if is_new_state && fits(node) => Relation::Same,
                 false if is_new_state && (item.node == Some(node) || self.is_in(state, node)) => Relation::Similar,
                 _ => Relation::Unrelated,
@@ -195,7 +195,14 @@ impl Core<'_> {
             (None, Some(occasion @ Occasion::Message { kind, phase, .. }), TriggerEvent::Message(passing))
                 if kind == passing.kind && *phase == passing.phase =>
             {
-                let nodes = self.view();
+                let mut nodes = self.view();
+                // `leader` means the leader at the delivery, which the message itself may depose.
+                if let Some(receiver) = passing.actor().filter(|_| *phase == Phase::Delivered)
+                    && let Some((_, role, epoch)) = sequence.states[receiver.index()]
+                {
+                    let before = &mut nodes[receiver.index()];
+                    (before.up, before.observation.role, before.observation.epoch) = (true, role, epoch);
+                }
                 let view = ClusterView { nodes: &nodes, clients: self.clients.len(), subject: Subject::default() };
                 let of_client =
                     || item.node.is_none() && !state.is_about_a_node() && state.reached(&self.coverage, counters);

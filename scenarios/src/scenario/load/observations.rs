@@ -135,6 +135,14 @@ impl Parser<'_> {
         {
             self.error(node.error("`node` must name one node").help("write a name such as \"n2\", or omit the key"));
         }
+        let is_of_node = |key: &str| ["role", "epoch-at-least", "committed"].contains(&key);
+        if let Some(when) = when.filter(|_| occasions == 0 && has_state)
+            && let Some(node) = when.get("node")
+            && !when.entries().iter().any(|entry| is_of_node(&entry.key))
+        {
+            let error = node.error("`node` has no effect, because these counts are those of the whole cluster");
+            self.error(error.help("add the node's `role`, or omit `node`"));
+        }
         let milestones = || protocol.milestones.iter().map(|milestone| milestone.name);
         if let Some((after, name)) =
             after.zip(after.and_then(Raw::text)).filter(|it| milestones().all(|known| known != it.1))
@@ -152,6 +160,11 @@ impl Parser<'_> {
             self.error(
                 message.error("a node's messages to itself are no events").help("wait for their effect with `when`"),
             );
+        }
+        for end in ["from", "to"].into_iter().filter_map(|end| message?.get(end)) {
+            if end.text().and_then(|text| text.parse::<Target>().ok()).is_some_and(|it| it.speaks_of_trigger()) {
+                self.error(end.error("an event has no trigger to refer to").help("write a name or a role"));
+            }
         }
         returns.into_iter().for_each(|returns| self.validate_return(returns, sections));
     }
