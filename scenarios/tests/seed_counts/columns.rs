@@ -87,6 +87,38 @@ fn figures_agree_with_the_traces() {
 }
 
 #[test]
+fn one_slow_request_in_a_few_hundred_shows_only_in_the_highest_percentiles() {
+    let scenario = "protocol = 'raft'\nnodes = 1\nduration = '4s'\nseeds = '0..1'\nclients.count = 1\n\
+                    fault = [{ pause = { node = 'n1', at = '2s', for = '300ms', max-down = 'any' } }]";
+    let columns = row(&project("columns-tail", scenario), "run s.toml --columns=p99,p99.9")["columns"].take();
+    let millis = |name: &str| columns[name]["max"].as_u64().expect(name) / 1_000_000;
+    assert!(millis("p99") < 50 && millis("p99.9") > 250, "{columns}");
+}
+
+#[test]
+fn a_node_that_has_missed_its_removal_is_no_member() {
+    let scenario = r#"
+        nodes = 5
+        duration = "5s"
+        seeds = "0..2"
+        clients = { count = 1, timeout = "100ms" }
+        fault = [
+            { campaign = { node = "n1", at = "1ms" } },
+            { crash = { node = "n4", at = "500ms", for = "2s" } },
+            { crash = { node = "n5", at = "500ms", permanent = true } },
+            { reconfigure = { node = "leader", members = ["n1", "n2", "n3"], at = "1s" } },
+            { partition = { groups = [["n1", "n4", "n5"], ["n2", "n3"]], at = "3s", for = "1500ms" } },
+        ]
+    "#;
+    for protocol in ["protocol = 'raft'\nraft.membership = 'joint'", "protocol = 'paxos'\npaxos.alpha = 3"] {
+        let directory = project("columns-removed", &format!("{protocol}{scenario}"));
+        let columns = row(&directory, "run s.toml --columns=failover,catch-up:nodes")["columns"].take();
+        assert_eq!(columns["failover"]["count"], 2, "{protocol}: {columns}");
+        assert!(columns.get("catch-up:n1").is_some() && columns.get("catch-up:n4").is_none(), "{protocol}: {columns}");
+    }
+}
+
+#[test]
 fn keys_and_counters_agree_with_the_replay() {
     let (root, scenario) = (Path::new(ROOT), "scenarios/ring/join.toml --seed=1");
     let summary = json_in(root, &format!("replay {scenario}"))["summary"].take();

@@ -54,6 +54,9 @@ impl Waits {
             for ((_, percent), wait) in PERCENTILES.into_iter().zip(percentiles(waits).into_iter().flatten()) {
                 figures.set(format!("p{percent}"), of, wait);
             }
+            if let Some(index) = (waits.len() * 999).div_ceil(1_000).checked_sub(1) {
+                figures.set("p99.9", of, *waits.to_vec().select_nth_unstable(index).1);
+            }
         };
         add(None, sample.succeeded, sample.failed, sample.waits);
         let mut waits = vec![Vec::new(); self.clients.len()];

@@ -48,12 +48,13 @@ impl Unit {
 }
 
 /// The figures that exist for each client, with their units.
-const OF_CLIENTS: [(&str, Unit); 8] = [
+const OF_CLIENTS: [(&str, Unit); 9] = [
     ("succeeded", Unit::Ppm),
     ("ops/s", Unit::Thousandths),
     ("p50", Unit::Nanoseconds),
     ("p90", Unit::Nanoseconds),
     ("p99", Unit::Nanoseconds),
+    ("p99.9", Unit::Nanoseconds),
     ("p100", Unit::Nanoseconds),
     ("completed-ops", Unit::Count),
     ("messages-sent", Unit::Count),

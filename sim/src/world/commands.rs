@@ -211,6 +211,8 @@ impl Core<'_> {
         if let Some((index, _)) = latest {
             self.commands[index].has_changed_members = true;
         }
+        // The step may have added any of them again.
+        self.machines.iter_mut().for_each(|machine| machine.is_removed = false);
         self.note_change_step();
     }
 

@@ -12,6 +12,15 @@ use crate::time::{Instant, Span};
 
 const COARSE_EPOCHS: &str = "the log has higher terms than `Replica::observe` reports; report those terms as epochs";
 
+/// The campaigns that a node has given up since the heal, and since it last applied an entry.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Campaigns {
+    total: Span,
+    last_end: Option<Instant>,
+    /// The longest time after which it has campaigned again.
+    longest_pause: Span,
+}
+
 impl Core<'_> {
     /// Checks an election that [`observe`](crate::node::Node::observe) has shown. Programs report
     /// theirs as events, because their observed epoch is not always the one in the log line.
@@ -46,19 +55,49 @@ impl Core<'_> {
         }
     }
 
-    /// Returns whether a node has been a candidate for at least half of the time since `start`. A
-    /// correct node may start an election at any time, but does not stay in it.
-    fn keeps_campaigning(&self, node: NodeId, start: Instant) -> bool {
-        let machine = &self.machines[node.index()];
-        let half = Span::nanos(self.now.since(start).as_nanos() / 2);
-        machine.observation.role == Role::Candidate && machine.candidate_since + half <= self.now
+    /// Takes a change of a node's role.
+    pub(super) fn note_campaign(&mut self, node: NodeId, before: Role, after: Role) {
+        let Some(healed_at) = self.healed.as_ref().map(|healed| healed.at) else { return };
+        let mut campaigns = self.campaigns(node);
+        if after == Role::Leader {
+            campaigns = Campaigns::default();
+        } else if before == Role::Candidate {
+            let start = self.machines[node.index()].candidate_since.max(healed_at);
+            (campaigns.total, campaigns.last_end) = (campaigns.total + self.now.since(start), Some(self.now));
+        } else if let (Role::Candidate, Some(end)) = (after, campaigns.last_end) {
+            campaigns.longest_pause = campaigns.longest_pause.max(self.now.since(end));
+        }
+        self.machines[node.index()].campaigns = campaigns;
     }
 
-    /// Returns whether the recovery must wait for a member to end its campaign.
+    /// A node that has applied an entry since its last campaign had rejoined.
+    fn campaigns(&self, node: NodeId) -> Campaigns {
+        let machine = &self.machines[node.index()];
+        if machine.campaigns.last_end > Some(machine.advanced) { machine.campaigns } else { Campaigns::default() }
+    }
+
+    /// Returns whether a node is a candidate, or in a pause like those between its campaigns.
+    fn is_campaigning(&self, node: NodeId) -> bool {
+        let Campaigns { last_end, longest_pause, .. } = self.campaigns(node);
+        self.machines[node.index()].observation.role == Role::Candidate
+            || last_end.is_some_and(|end| longest_pause > Span::ZERO && self.now <= end + longest_pause)
+    }
+
+    /// Returns whether a node still campaigns, and has been a candidate for at least half of the
+    /// time since the heal. A correct node may start an election at any time, but ends it.
+    fn keeps_campaigning(&self, node: NodeId, healed_at: Instant) -> bool {
+        let machine = &self.machines[node.index()];
+        let is_candidate = machine.observation.role == Role::Candidate;
+        let present = if is_candidate { self.now.since(machine.candidate_since.max(healed_at)) } else { Span::ZERO };
+        let half = Span::nanos(self.now.since(healed_at).as_nanos() / 2);
+        self.is_campaigning(node) && self.campaigns(node).total + present >= half
+    }
+
+    /// Returns whether the recovery must wait for a member to end its campaigns.
     pub(super) fn awaits_rejoin(&self, node: NodeId, healed_at: Instant) -> bool {
+        let is_candidate = self.machines[node.index()].observation.role == Role::Candidate;
         self.traits.consensus.rejoin == Enforcement::Enforced
-            && self.machines[node.index()].observation.role == Role::Candidate
-            && (self.now < healed_at + self.recovery.bound || self.keeps_campaigning(node, healed_at))
+            && ((is_candidate && self.now < healed_at + self.recovery.bound) || self.keeps_campaigning(node, healed_at))
     }
 
     /// Adds a remark to a passing run if a node has not rejoined, and that is not enforced.

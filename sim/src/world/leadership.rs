@@ -14,6 +14,18 @@ impl Core<'_> {
         self.measure_returns();
     }
 
+    /// Marks the nodes that are no longer members. A node that has missed its removal keeps its
+    /// role. The members cannot be asked for during a handler, so this follows each fault.
+    pub(super) fn mark_removed_nodes(&mut self) {
+        if self.coverage.reconfigurations == 0 || self.traits.several_logs || self.coverage.leader_changes == 0 {
+            return;
+        }
+        let (views, learners) = (self.membership_views(), self.learners());
+        for (node, machine) in NodeId::all(self.plan.nodes).zip(&mut self.machines) {
+            machine.is_removed = !views.includes(node) && !learners.contains(&node);
+        }
+    }
+
     /// Takes an operation that succeeded although no node seemed able to lead. A quorum can be less
     /// than a majority: it may be flexible, or removed members may still act as voters.
     #[cold]
@@ -39,7 +51,7 @@ impl Core<'_> {
         let (mut voters, mut followers) = (0, 0);
         for (other, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
             let role = if machine.up { machine.observation.role } else { machine.last_role };
-            if matches!(role, Role::Leader | Role::Candidate | Role::Follower) {
+            if matches!(role, Role::Leader | Role::Candidate | Role::Follower) && !machine.is_removed {
                 let is_linked =
                     other == node || (self.network.is_open(node, other) && self.network.is_open(other, node));
                 voters += 1;

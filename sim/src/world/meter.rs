@@ -63,7 +63,7 @@ impl Core<'_> {
     fn can_follow(&self, node: NodeId, is_invited: bool) -> bool {
         let machine = &self.machines[node.index()];
         let is_member = match machine.observation.role {
-            Role::Leader | Role::Candidate | Role::Follower | Role::Learner => true,
+            Role::Leader | Role::Candidate | Role::Follower | Role::Learner => is_invited || !machine.is_removed,
             Role::Outsider => is_invited,
             Role::Peer | Role::Faulty => false,
         };
@@ -125,17 +125,22 @@ impl Core<'_> {
         self.meter.as_ref()?;
         let running = Vec::from_iter(NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up));
         running.into_iter().for_each(|node| self.measure_keys(node));
+        if self.nodes.is_some() {
+            self.mark_removed_nodes();
+        }
         let Meter { mut figures, members } = *self.meter.take()?;
         for (name, count) in self.coverage.named() {
             figures.set(name.to_owned(), None, count);
         }
-        for (node, member) in NodeId::all(self.plan.nodes).map(Endpoint::Node).zip(members) {
+        for ((node, member), machine) in
+            NodeId::all(self.plan.nodes).map(Endpoint::Node).zip(members).zip(&self.machines)
+        {
             let milestones = self.traits.milestones.iter().map(|milestone| milestone.name);
             milestones
                 .chain(COUNTERS)
                 .chain(["messages-sent", "requests"])
                 .for_each(|name| figures.add(name, Some(node), 0));
-            if let Some((since, _)) = member.backlog {
+            if let Some((since, _)) = member.backlog.filter(|_| member.is_invited || !machine.is_removed) {
                 figures.raise(
                     "catch-up",
                     node,
