@@ -17,6 +17,7 @@ mod compose;
 mod compose_files;
 mod compose_options;
 mod consensus;
+mod consensus_members;
 mod containers;
 mod crash_sites;
 mod diagnosis;

@@ -5,7 +5,9 @@ use std::collections::VecDeque;
 use regex_lite::Regex;
 use shaketable_sim::node::{Observation, Role};
 use shaketable_sim::protocol::internal::Symptom;
+use shaketable_sim::time::Instant;
 
+use super::properties::RUST_PANIC;
 use crate::programs::spec::text::{printable, without_colours};
 
 /// Number of lines that a report shows of a program that has exited.
@@ -19,6 +21,12 @@ const HEADLINES: [&str; 5] = ["panic: ", "fatal error: ", "SIGSEGV: ", "Exceptio
 
 fn is_headline(line: &str) -> bool {
     HEADLINES.iter().any(|start| line.starts_with(start))
+}
+
+/// Returns whether a line belongs to the report of a panic or of an uncaught exception.
+pub(super) fn is_crash_report(line: &str) -> bool {
+    let is_of_script = ["Traceback (most recent call last)", "Node.js v"].iter().any(|start| line.starts_with(start));
+    is_headline(line) || is_of_script || line.contains(RUST_PANIC)
 }
 
 /// Returns the last lines of a log, after the headline of a crash that precedes them.
@@ -43,6 +51,8 @@ pub(in crate::programs) struct Log {
     is_up: Option<bool>,
     /// The last headline of a crash, which a long stack dump pushes out of the tail.
     headline: Option<String>,
+    /// When the program last logged a crash report.
+    pub(super) crash_report_at: Option<Instant>,
 }
 
 impl Log {
@@ -56,6 +66,7 @@ impl Log {
             is_starting: has("ready"),
             is_up: has("up").then_some(false),
             headline: None,
+            crash_report_at: None,
         }
     }
 

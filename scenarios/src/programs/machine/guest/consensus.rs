@@ -9,12 +9,15 @@ use shaketable_sim::time::Span;
 
 use super::{Cluster, Guest};
 use crate::programs::machine::io::{Action, Io};
-use crate::programs::machine::log::{Log, captured};
+use crate::programs::machine::log::{Log, captured, is_crash_report};
 use crate::programs::spec::consensus::{APPLIED, has_capture};
 use crate::programs::spec::template::CommandLine;
 
 /// The delay before a node restarts that has exited while it joins or leaves.
 const RESTART_DELAY: Span = Span::secs(1);
+
+/// A program that runs for longer than this after a crash report has survived it.
+const CRASH_REPORT_TIME: Span = Span::secs(1);
 
 impl Cluster {
     fn standing(&self, node: NodeId) -> Standing {
@@ -38,6 +41,9 @@ impl Guest {
     /// Handles a log line that has matched these patterns.
     pub(super) fn note_consensus_state(&mut self, line: &str, matched: &[&str], io: &mut Io<'_>) {
         let (program, patterns) = (&self.config.program, &self.config.software(self.me).patterns);
+        if program.membership.is_some() && is_crash_report(line) {
+            self.log.crash_report_at = Some(self.now);
+        }
         let is_consensus = program.is_consensus == Some(true);
         let mut capture = |(name, group): (&str, &str)| {
             let is_captured = |(known, pattern): &(&str, _)| *known == name && has_capture(pattern, group);
@@ -101,8 +107,11 @@ impl Guest {
     }
 
     /// A server may exit when it learns of its removal, or cannot reach the cluster that it joins.
+    /// It must not crash, which most runtimes show with a report and an ordinary exit code.
     pub(super) fn may_exit_as_non_member(&self, status: ExitStatus) -> bool {
-        self.cluster.standing(self.me) != Standing::Member && !status.is_crash()
+        let follows_report = self.log.crash_report_at.is_some_and(|at| self.now <= at + CRASH_REPORT_TIME);
+        let is_crash = status.is_crash() || (follows_report && status != ExitStatus::Code(0));
+        self.cluster.standing(self.me) != Standing::Member && !is_crash
     }
 
     pub(super) fn restart_as_non_member(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
