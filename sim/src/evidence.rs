@@ -162,6 +162,8 @@ impl Remark {
     pub const UNFINISHED_CHANGE: &str = "unfinished-change";
     /// The kind of the gap of a wait whose end no client has observed within the recovery bound.
     pub const UNOBSERVED_RECOVERY: &str = "unobserved-recovery";
+    /// The kind of the gap of programs whose logs do not show that they catch up.
+    pub const NO_APPLIED_INDEX: &str = "no-applied-index";
 
     /// The kind of the gap of a bound that too few seeds have measured.
     pub const TOO_FEW_SEEDS: &str = "too-few-seeds";

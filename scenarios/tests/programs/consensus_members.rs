@@ -42,3 +42,29 @@ fn a_node_that_leaves_may_exit_but_not_crash() {
     leave(rust, "echo removed; exit 1", 0);
     leave(":", &format!("{rust}; exit 0"), 0);
 }
+
+const KILL: &str = "\n[[fault]]\nkill = { node = 'n3', at = '1s', for = '1s' }";
+
+#[test]
+fn coordinators_must_rejoin_and_catch_up() {
+    // The replica n1 inherits the patterns, but takes no part in the protocol.
+    let group = |role: &str, third: &str, code| {
+        let script = format!("case $1 in n2) echo leader 1; echo applied 7;; n3) echo follower; {third};; esac");
+        let more = format!("groups.control = {{ nodes = 2, role = '{role}', command = 'sh server.sh' }}{KILL}");
+        run("coordinators", &format!("set -- $(hostname)\n{script}"), &more, code)
+    };
+    group("coordinator", "echo applied 7", 0);
+    assert_has(&group("coordinator", "echo applied 3", 1), &["liveness/catch-up", "the applied index 3, but 7"]);
+    assert_has(&group("coordinator", "echo applied 7; echo candidate", 1), &["liveness/rejoin"]);
+    assert_has(&group("auxiliary", "echo applied 3", 0), &["not tested that the nodes of `control` rejoin"]);
+}
+
+#[test]
+fn silence_after_a_restart_is_a_violation_only_if_there_was_an_entry_to_apply() {
+    let script = format!("{ROLES}; [ -e /data/old ] || echo applied 7; : >/data/old");
+    assert_has(&run("silent", &script, KILL, 0), &["not tested that n3 catches up", "log its index at start-up"]);
+    let report = run("silent", &format!("{script}; [ $1 != n3 ] && sleep 1.5 && echo applied 8"), KILL, 1);
+    assert_has(&report, &["liveness/catch-up", "n3 has logged no applied index since its last start, but 8"]);
+    let report = run("silent", &format!("{ROLES}; [ -e /data/old ] && echo applied 0\n{script}"), KILL, 1);
+    assert_has(&report, &["n3 has logged the applied index 0, but 7"]);
+}

@@ -24,6 +24,8 @@ pub enum ProgramEvent {
     Entered(u64),
     /// A program has logged that this node leads this epoch.
     Elected(NodeId, u64),
+    /// A member of a consensus group has logged this applied index.
+    Applied(u64),
     /// The command that adds or removes a member has ended. A failure comes with its description.
     MemberCommandEnded(Option<String>),
     /// The command `after` of a scenario with clients has ended.

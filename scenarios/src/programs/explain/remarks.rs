@@ -91,5 +91,5 @@ fn add_consensus_gaps(program: &Program, coverage: &mut Coverage) {
     let roles = "the patterns `candidate` and `follower`";
     add(checks.rejoin == Enforcement::Ignored, "no-candidates", "that no member remains a candidate", roles);
     let lacks_index = program.patterns_named(APPLIED.0).next().is_none();
-    add(lacks_index, "no-applied-index", "that every member catches up", "the pattern `applied`");
+    add(lacks_index, Remark::NO_APPLIED_INDEX, "that every member catches up", "the pattern `applied`");
 }

@@ -1,6 +1,8 @@
 //! Programs that form a consensus group: the checks of their logs, and their membership changes.
 
 use regex_lite::Regex;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::Duty;
 use shaketable_sim::protocol::internal::{ConsensusChecks, Enforcement};
 
 use super::program::Program;
@@ -23,6 +25,13 @@ impl Program {
     pub(in crate::programs) fn patterns_named(&self, wanted: &str) -> impl Iterator<Item = &Regex> {
         let patterns = self.groups.iter().filter(|group| group.nodes > 0).flat_map(|group| &group.software.patterns);
         patterns.filter(move |(name, _)| *name == wanted).map(|(_, pattern)| pattern)
+    }
+
+    /// Returns whether the checks after the heal wait for a node of a consensus group.
+    pub(in crate::programs) fn is_consensus_member(&self, node: NodeId, nodes: usize) -> bool {
+        self.is_consensus == Some(true)
+            && node.index() < nodes
+            && self.group_of(node.index(), nodes).duty != Duty::Nothing
     }
 
     /// Returns the checks for which the log patterns provide the facts.

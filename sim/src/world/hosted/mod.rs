@@ -18,6 +18,7 @@ mod commands;
 mod control;
 mod final_reads;
 mod freezer;
+mod indexes;
 mod operator;
 mod pace;
 mod programs;
@@ -38,6 +39,8 @@ pub(super) struct Hosted {
     test_commands: Option<commands::TestCommands>,
     operator: Option<operator::Operator>,
     after: after::After,
+    /// What each node has logged as its applied index.
+    indexes: Vec<indexes::Logged>,
     /// The end of the period without faults that a program has requested.
     quiet_until: Instant,
     overtime_since: Option<Instant>,
@@ -52,6 +55,7 @@ impl Hosted {
             test_commands: None,
             operator: None,
             after: after::After::NotStarted,
+            indexes: vec![indexes::Logged::default(); plan.nodes],
             quiet_until: Instant::ZERO,
             overtime_since: None,
             sites: sites::SiteCounts::default(),

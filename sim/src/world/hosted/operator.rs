@@ -198,6 +198,7 @@ impl Core<'_> {
             self.crash(node, DiskAfterCrash::Share(Ppm::ONE, false), None);
         } else if self.operator_mut().membership == Membership::Join {
             self.nodes_mut().forget(node);
+            self.forget_logged_index(node);
             self.set_standing(node, Standing::Joining);
             self.step_mut().phase = Phase::Starting;
             return self.push(self.now, Event::Boot { node });

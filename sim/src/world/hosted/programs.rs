@@ -45,6 +45,7 @@ impl Core<'_> {
             ProgramEvent::Elected(leader, epoch) => {
                 self.check_election(leader, epoch, self.traits.consensus.one_leader)
             }
+            ProgramEvent::Applied(index) => self.note_logged_index(node, index),
             ProgramEvent::MemberCommandEnded(failure) => self.on_member_command_ended(node, failure),
             ProgramEvent::AfterEnded => self.on_after_ended(),
             ProgramEvent::Request { kind, route: (caller, server), phase } => {

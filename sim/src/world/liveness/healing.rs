@@ -212,10 +212,14 @@ impl Core<'_> {
             return self.with_node_names(&format!("{node} is down"));
         }
         let applied = machine.observation.applied;
-        if applied >= commit {
+        if !self.lacks_entries(node, commit) {
             return self.with_node_names(&format!("{node} has been a candidate since {}", machine.candidate_since));
         }
         match machine.observation.leader {
+            _ if self.hosted.is_some() && self.is_silent(node) => self.with_node_names(&format!(
+                "{node} has logged no applied index since its last start, but {commit} had been applied before the \
+                 heal; a server must also log its index at start-up and after installing a snapshot"
+            )),
             _ if self.hosted.is_some() => self.with_node_names(&format!(
                 "{node} has logged the applied index {applied}, but {commit} had been applied before the heal"
             )),

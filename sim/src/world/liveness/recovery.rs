@@ -115,9 +115,10 @@ impl Core<'_> {
             }
         }
         for (node, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
-            let lags = members.contains(&node)
-                && (machine.observation.applied < healed.commit || self.awaits_rejoin(node, healed.at));
             let is_needed = members.contains(&node) || views.others.iter().any(|set| set.members.contains(&node));
+            // The consensus group of programs may consist of their coordinators.
+            let may_lag = if self.hosted.is_some() { is_needed } else { members.contains(&node) };
+            let lags = may_lag && (self.lacks_entries(node, healed.commit) || self.awaits_rejoin(node, healed.at));
             if !(required.contains(&node) && (lags || (is_needed && !machine.up))) {
                 rule.release(Party::Node(node));
             }
@@ -182,8 +183,7 @@ impl Core<'_> {
     }
 
     fn is_behind(&self, node: NodeId, commit: u64) -> bool {
-        let machine = &self.machines[node.index()];
-        !machine.up || machine.observation.applied < commit
+        !self.machines[node.index()].up || self.lacks_entries(node, commit)
     }
 
     fn blame(&mut self, overdue: Party) {

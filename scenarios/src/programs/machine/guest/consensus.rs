@@ -3,7 +3,6 @@
 use serde_json::Value;
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::Duty;
 use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass, Standing};
 use shaketable_sim::time::Span;
 
@@ -59,9 +58,17 @@ impl Guest {
         };
         let (epoch, applied) = (capture(("leader", "epoch")), capture(APPLIED));
         io.actions.extend(epoch.map(|epoch| Action::Program(ProgramEvent::Elected(self.me, epoch))));
-        let is_replica = || program.group_of(self.me.index(), self.config.nodes).duty == Duty::CatchUp;
-        if let Some(index) = applied.filter(|_| is_consensus && self.me.index() < self.config.nodes && is_replica()) {
+        let is_member = || program.is_consensus_member(self.me, self.config.nodes);
+        if let Some(index) = applied.filter(|_| is_member()) {
             self.log.note_applied(index);
+            io.actions.push(Action::Program(ProgramEvent::Applied(index)));
+        }
+        if is_consensus && self.me.index() < self.config.nodes && matched.contains(&"leader") && !is_member() {
+            let group = program.group_of(self.me.index(), self.config.nodes).name;
+            let reason = format!("that the nodes of `{group}` rejoin and catch up, because they need no quorum");
+            let remedy = "run them as a group with the role `replica` or `coordinator`";
+            let remark = Remark::new(RemarkClass::Gap, "exempt-recovery", &reason, remedy);
+            io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
         }
     }
 

@@ -1,0 +1,69 @@
+//! Decides from the applied indexes that programs log whether one of them lags.
+//!
+//! A program's observed index is 0 until it logs one, so that value alone proves nothing.
+//! - All groups inherit the log patterns, but only the replicas, or only a group of coordinators,
+//!   may run the consensus protocol. A node must log an index only if one of its peers has.
+//! - A server that logs an index only when it applies an entry is silent after a restart, unless it
+//!   has missed an entry or a further one follows.
+
+use crate::evidence::{Remark, RemarkClass};
+use crate::id::NodeId;
+use crate::protocol::Duty;
+use crate::world::Core;
+
+/// The indexes in a node's log, across its restarts.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Logged {
+    has_any: bool,
+    /// The latest, unless the node has since joined with an empty disk.
+    last: Option<u64>,
+}
+
+impl Core<'_> {
+    pub(super) fn note_logged_index(&mut self, node: NodeId, index: u64) {
+        self.hosted_mut().indexes[node.index()] = Logged { has_any: true, last: Some(index) };
+    }
+
+    pub(super) fn forget_logged_index(&mut self, node: NodeId) {
+        self.hosted_mut().indexes[node.index()].last = None;
+    }
+
+    fn logged(&self, node: NodeId) -> Logged {
+        self.hosted.as_ref().map(|hosted| hosted.indexes[node.index()]).unwrap_or_default()
+    }
+
+    /// Returns whether a program has logged no index since it started.
+    pub(in crate::world) fn is_silent(&self, node: NodeId) -> bool {
+        self.machines[node.index()].observation.applied == 0 && self.logged(node).last != Some(0)
+    }
+
+    /// Returns whether a silent program had applied every entry before its restart.
+    fn has_nothing_to_log(&self, node: NodeId) -> bool {
+        self.is_silent(node) && self.logged(node).last.is_some_and(|last| last >= self.coverage.commits)
+    }
+
+    fn must_log_index(&self, node: NodeId) -> bool {
+        let peers = match self.kinds.iter().find(|kind| kind.duty == Duty::Up && kind.members.contains(&node)) {
+            Some(coordinators) => coordinators.members.iter().copied().collect(),
+            None => self.replicas(),
+        };
+        peers.into_iter().any(|peer| self.logged(peer).has_any) && !self.has_nothing_to_log(node)
+    }
+
+    /// Returns whether a node has shown that it lacks some of the first `commit` entries.
+    pub(in crate::world) fn lacks_entries(&self, node: NodeId, commit: u64) -> bool {
+        self.machines[node.index()].observation.applied < commit && (self.hosted.is_none() || self.must_log_index(node))
+    }
+
+    /// Adds a gap to a passing run for each program that has not shown its state since a restart.
+    pub(in crate::world) fn note_silent_programs(&mut self) {
+        let recovered = self.healed.iter().filter(|_| self.hosted.is_some()).flat_map(|healed| &healed.recovered);
+        let has_fallen_silent = |&node: &NodeId| self.is_silent(node) && self.logged(node).last.is_some();
+        for node in Vec::from_iter(recovered.copied().filter(has_fallen_silent)) {
+            let reason = format!("that {node} catches up, because it has logged no applied index since its restart");
+            let remedy = "a server must also log its index at start-up";
+            Remark::new(RemarkClass::Gap, Remark::NO_APPLIED_INDEX, &self.with_node_names(&reason), remedy)
+                .add_to(&mut self.coverage);
+        }
+    }
+}
