@@ -162,6 +162,8 @@ impl Remark {
     pub const UNFINISHED_CHANGE: &str = "unfinished-change";
     /// The kind of the gap of a wait whose end no client has observed within the recovery bound.
     pub const UNOBSERVED_RECOVERY: &str = "unobserved-recovery";
+    /// The kind of the gap of programs that log no campaign. It applies only if no run has one.
+    pub const NO_CANDIDATES: &str = "no-candidates";
     /// The kind of the gap of programs whose logs do not show that they catch up.
     pub const NO_APPLIED_INDEX: &str = "no-applied-index";
 

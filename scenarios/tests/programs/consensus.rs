@@ -27,7 +27,7 @@ kill = { node = "n3", at = "1s", for = "1s" }
 const SERVER: &str = r#"
 if [ -e /data/old ]; then RESTARTED; exec sleep 9999; fi
 : >/data/old
-[ $1 = n1 ] && echo leader in 5
+[ $1 = n1 ] && echo leader in 5 || echo follower
 echo applied 7
 exec sleep 9999
 "#;

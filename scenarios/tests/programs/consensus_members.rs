@@ -68,3 +68,14 @@ fn silence_after_a_restart_is_a_violation_only_if_there_was_an_entry_to_apply() 
     let report = run("silent", &format!("{ROLES}; [ -e /data/old ] && echo applied 0\n{script}"), KILL, 1);
     assert_has(&report, &["n3 has logged the applied index 0, but 7"]);
 }
+
+#[test]
+fn a_pattern_of_a_role_that_never_matches_decides_nothing() {
+    let campaign = |script: &str, code| run("roles", &format!("{script}; echo applied 7"), KILL, code);
+    let unmatched = "the pattern `candidate` matched no log line";
+    assert_has(&campaign(&format!("{ROLES}; echo Candidate"), 0), &["not tested that no member remains", unmatched]);
+    assert!(!campaign(&format!("echo candidate; {ROLES}"), 0).contains("remains a candidate"));
+    let report = campaign(&format!("echo candidate; {}", ROLES.replace("follower", "Follower")), 3);
+    assert_has(&report, &["`follower = '^follower'` in [program.log] matched no log line"]);
+    campaign("[ $1 = n1 ] && echo candidate && echo leader 1", 0);
+}

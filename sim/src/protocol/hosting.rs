@@ -55,14 +55,24 @@ pub enum Membership {
     Join,
 }
 
-/// A milestone that every run must reach. If one does not, the scenario is wrong.
+/// The verdicts that are wrong if a run has not reached a milestone.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum NeededFor {
+    /// A pass.
+    Pass,
+    /// A pass, and any failure to recover unless a fault explains the missing milestone.
+    PassOrStall,
+    /// A violation of `liveness/rejoin`.
+    Rejoin,
+}
+
+/// A milestone that a run must reach. If it does not, the scenario is wrong.
 #[derive(Clone, Copy)]
 pub struct Requirement {
     pub milestone: &'static str,
     /// Says what is wrong.
     pub otherwise: &'static str,
-    /// Whether that also explains a cluster that does not recover.
-    pub explains_stall: bool,
+    pub needed_for: NeededFor,
 }
 
 /// Returns what the clock of a node shows at time 0.

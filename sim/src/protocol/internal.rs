@@ -9,7 +9,7 @@ use crate::script::Scripted;
 pub use super::conditions::{Conditional, Restricted};
 pub use super::consensus::{ConsensusChecks, Enforcement};
 pub use super::crash_site::{CrashSite, SiteKind, SiteVisit};
-pub use super::hosting::{Hosting, Membership, Requirement, final_reads_start, initial_clock};
+pub use super::hosting::{Hosting, Membership, NeededFor, Requirement, final_reads_start, initial_clock};
 pub use super::node_names::NodeNames;
 pub use super::programs::{CleanExit, FinalState, Outages, ProgramEvent, RunEnd, Standing, Symptom, Unfinished};
 pub use super::recipe::{Inputs, Recipe};

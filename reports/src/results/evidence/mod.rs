@@ -75,6 +75,7 @@ impl Evidence<'_> {
         let applies = |remark: &Remark| match remark.kind.as_str() {
             Remark::IGNORED_COMMAND => false,
             Remark::IDLE_TARGETS | Remark::UNFINISHED_CHANGE => remark.is_in_all_runs(self.0),
+            Remark::NO_CANDIDATES => self.0.milestones.get("candidate").is_none_or(|&matches| matches == 0),
             _ => true,
         };
         let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().filter(applies).map(gap);

@@ -89,7 +89,12 @@ fn add_consensus_gaps(program: &Program, coverage: &mut Coverage) {
     let epoch = r"`(?<epoch>\d+)` to the pattern `leader`";
     add(checks.one_leader == Enforcement::Ignored, "no-epochs", "one leader for each epoch", epoch);
     let roles = "the patterns `candidate` and `follower`";
-    add(checks.rejoin == Enforcement::Ignored, "no-candidates", "that no member remains a candidate", roles);
+    add(checks.rejoin == Enforcement::Ignored, Remark::NO_CANDIDATES, "that no member remains a candidate", roles);
     let lacks_index = program.patterns_named(APPLIED.0).next().is_none();
     add(lacks_index, Remark::NO_APPLIED_INDEX, "that every member catches up", "the pattern `applied`");
+    if coverage.milestones.get("candidate") == Some(&0) {
+        let reason = "that no member remains a candidate, because the pattern `candidate` matched no log line";
+        let remedy = "correct it in [program.log], or add a fault that causes an election";
+        Remark::new(RemarkClass::Gap, Remark::NO_CANDIDATES, reason, remedy).add_to(coverage);
+    }
 }

@@ -12,7 +12,7 @@ use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::EVENTUAL;
 use shaketable_sim::protocol::internal::{
-    CrashPoint, Enforcement, HostedWorkload, Hosting, Membership, NodeNames, Requirement,
+    CrashPoint, Enforcement, HostedWorkload, Hosting, Membership, NeededFor, NodeNames, Requirement,
 };
 use shaketable_sim::protocol::{Protocol, ProtocolType, Service, Setting};
 use shaketable_sim::rng::Stream;
@@ -208,20 +208,28 @@ fn hosting(program: &Program) -> Hosting {
     for (name, pattern) in patterns(program) {
         if milestones.iter().all(|known| known.name != name) {
             milestones.push(Milestone { name, doc: "a log line has matched the pattern with this name" });
-            if name == READY.name || name == "leader" || (name == APPLIED.0 && program.is_consensus == Some(true)) {
+            let needed_for = match name {
+                _ if name == READY.name => Some(NeededFor::PassOrStall),
+                "leader" => Some(NeededFor::Pass),
+                _ if name == APPLIED.0 && program.is_consensus == Some(true) => Some(NeededFor::Pass),
+                // A server may start as a follower without logging that, and remain one.
+                "follower" => Some(NeededFor::Rejoin),
+                _ => None,
+            };
+            if let Some(needed_for) = needed_for {
                 let otherwise =
                     intern(&format!("the pattern `{name} = '{pattern}'` in [program.log] matched no log line"));
-                required.push(Requirement { milestone: name, otherwise, explains_stall: name == READY.name });
+                required.push(Requirement { milestone: name, otherwise, needed_for });
             }
         }
     }
     if is_maelstrom {
         let otherwise = "no node responded to `init` with `init_ok`; each message must be flushed";
-        required.push(Requirement { milestone: READY.name, otherwise, explains_stall: true });
+        required.push(Requirement { milestone: READY.name, otherwise, needed_for: NeededFor::PassOrStall });
     } else if program.client.is_some() && program.tests.is_none() {
         let otherwise =
             "no client program responded; it must write and flush one line for each operation, within `give-up`";
-        required.push(Requirement { milestone: RESPONSES.name, otherwise, explains_stall: true });
+        required.push(Requirement { milestone: RESPONSES.name, otherwise, needed_for: NeededFor::PassOrStall });
     }
     // Maelstrom nodes respond with messages, which `on-message` can wait for.
     let is_possible = |point: &Milestone| !is_maelstrom || !point.name.ends_with("response");

@@ -7,7 +7,7 @@ use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
 use crate::outcome::Abort;
 use crate::plan::Plan;
-use crate::protocol::hosting::{Hosting, Requirement};
+use crate::protocol::hosting::{Hosting, NeededFor, Requirement};
 use crate::run::Verdict;
 use crate::slab::Handle;
 use crate::time::Instant;
@@ -165,10 +165,16 @@ impl Core<'_> {
         let verdict = self.review_operations(verdict);
         let stalled = matches!(&verdict, Verdict::Violation(violation) if violation.check == "liveness")
             || self.healed.as_ref().is_some_and(|healed| healed.invariant_failed);
-        let applies = |required: &&Requirement| verdict == Verdict::Pass || (stalled && required.explains_stall);
+        let applies = |required: &&Requirement| match required.needed_for {
+            NeededFor::Pass => verdict == Verdict::Pass,
+            NeededFor::PassOrStall => verdict == Verdict::Pass || stalled,
+            NeededFor::Rejoin => matches!(&verdict, Verdict::Violation(it) if it.signature() == "liveness/rejoin"),
+        };
         let is_missed = |required: &&Requirement| self.coverage.milestones.get(required.milestone) == Some(&0);
         match (hosting.required.iter().filter(applies).find(is_missed), verdict) {
-            (Some(missed), Verdict::Violation(mut violation)) if self.has_effective_fault() => {
+            (Some(missed), Verdict::Violation(mut violation))
+                if missed.needed_for == NeededFor::PassOrStall && self.has_effective_fault() =>
+            {
                 self.diagnosis.missed_requirement = true;
                 violation.story.push(format!(
                     "a run without faults reaches a milestone that this one never did: {}",
