@@ -41,6 +41,8 @@ pub enum EvidenceCounter {
     NeedsClockFault,
     /// Runs that have had all events of their `sequence`.
     SequenceCompleted,
+    /// Set if the logs of programs are checked as those of a consensus group.
+    ChecksConsensus,
 }
 
 impl EvidenceCounter {
@@ -62,6 +64,7 @@ impl EvidenceCounter {
             Self::RequiresFault => "evidence\trequires-fault",
             Self::NeedsClockFault => "evidence\tneeds-clock-fault",
             Self::SequenceCompleted => "evidence\tsequence-completed",
+            Self::ChecksConsensus => "evidence\tchecks-consensus",
         }
     }
 

@@ -103,6 +103,11 @@ pub(crate) trait Runtime: Any + Sync {
         protocol.execute(setting, watch, trace)
     }
 
+    /// Returns the properties of liveness that are checked in the logs of a consensus group.
+    fn consensus_liveness(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
     /// Executes a run until this many events have happened.
     fn checkpoint(&self, protocol: &ProtocolType, setting: &Setting<'_>, events: u64) -> Checkpoint {
         let mut reached = None;

@@ -108,17 +108,25 @@ impl Scenario {
             let skipped = (!protocol.has_leases(&self.config, plan)).then(|| NO_LEASES.to_owned());
             checks.push(Check { name: "lease".to_owned(), stage: Stage::Event, skipped });
         }
+        // With clients, `liveness` includes these.
+        let of_logs = if has_clients { Vec::new() } else { self.runtime.consensus_liveness() };
         checks.push(match self.config.get(keys::MAELSTROM).filter(|_| protocol.hosted) {
             Some(Value::Table(options)) if !options.flag("liveness") => {
                 Check { name: "liveness".to_owned(), stage: Stage::Heal, skipped: Some(NO_LIVENESS.to_owned()) }
             }
             _ if self.runtime.driver() == Driver::Programs => {
-                Check { name: "liveness".to_owned(), stage: Stage::Heal, skipped: Some(NO_WORKLOAD.to_owned()) }
+                let name = if of_logs.is_empty() { "liveness" } else { "liveness/service" };
+                Check { name: name.to_owned(), stage: Stage::Heal, skipped: Some(NO_WORKLOAD.to_owned()) }
             }
             // The commands check the service; the simulator checks only that the nodes are up.
             _ if !has_clients => check("liveness/catch-up".to_owned(), Stage::Heal, false),
             _ => check("liveness".to_owned(), Stage::Heal, false),
         });
+        for name in of_logs {
+            if checks.iter().all(|known| known.name != name) {
+                checks.push(check(name.to_owned(), Stage::Heal, false));
+            }
+        }
         if plan.leader_change_limit().is_some() {
             let mut check = check(format!("liveness/{LEADER_STABILITY}"), Stage::Heal, false);
             check.skipped = check.skipped.or_else(|| (!self.fault_model().leaders).then(|| NO_LEADERS.to_owned()));

@@ -79,3 +79,11 @@ fn a_pattern_of_a_role_that_never_matches_decides_nothing() {
     assert_has(&report, &["`follower = '^follower'` in [program.log] matched no log line"]);
     campaign("[ $1 = n1 ] && echo candidate && echo leader 1", 0);
 }
+
+#[test]
+fn the_checks_of_a_consensus_group_count_as_evidence() {
+    let script = format!("echo candidate; {ROLES}; echo applied 7");
+    assert!(!run("evidence", &script, &format!("test.after = 'true'{KILL}"), 0).contains("not tested"));
+    let report = run("evidence", &script, KILL, 0);
+    assert_has(&report, &["the consensus group's logs were checked", "not tested liveness/service: the scenario"]);
+}

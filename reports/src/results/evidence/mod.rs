@@ -223,9 +223,14 @@ impl Evidence<'_> {
                 "check the responses in a trace, or raise `duration`",
             );
         }
+        let checked = if self.has(Counter::ChecksConsensus) {
+            "exits, readiness and the consensus group's logs"
+        } else {
+            "exits and readiness"
+        };
         self.0.properties().is_empty().then(|| Gap {
             kind: "no-workload".to_owned(),
-            reason: "only exits and readiness were checked".to_owned(),
+            reason: format!("only {checked} were checked"),
             remedy: "add clients, test commands or assertions".to_owned(),
             prevents_pass: false,
         })

@@ -118,6 +118,7 @@ fn is_checked(program: &Program, nodes: usize, node: NodeId, outcome: &Outcome<A
     software.service.health_check.is_some()
         || software.has_pattern(READY.name)
         || !software.log_properties.0.is_empty()
+        || (program.is_consensus_member(node, nodes) && program.checks_consensus())
         || !program.discovery.probes_of(node).is_empty()
         || outcome.diagnosis.evaluations.iter().any(|(machine, _)| *machine == node)
 }

@@ -186,6 +186,10 @@ impl Runtime for Supervised {
         self.inputs.track(|| InProcess.checkpoint(protocol, &Setting { args: &args, ..*setting }, events))
     }
 
+    fn consensus_liveness(&self) -> Vec<&'static str> {
+        self.program.consensus_liveness()
+    }
+
     fn conclude(
         &self,
         setting: &Setting<'_>,

@@ -34,6 +34,18 @@ impl Program {
             && self.group_of(node.index(), nodes).duty != Duty::Nothing
     }
 
+    /// Returns the properties of liveness that the log patterns let a consensus group violate.
+    pub(in crate::programs) fn consensus_liveness(&self) -> Vec<&'static str> {
+        let has_index = self.is_consensus == Some(true) && self.patterns_named(APPLIED.0).next().is_some();
+        let rejoin = (self.consensus_checks().rejoin == Enforcement::Enforced).then_some("liveness/rejoin");
+        rejoin.into_iter().chain(has_index.then_some("liveness/catch-up")).collect()
+    }
+
+    /// Returns whether the logs can violate any check of a consensus group.
+    pub(in crate::programs) fn checks_consensus(&self) -> bool {
+        self.consensus_checks().one_leader == Enforcement::Enforced || !self.consensus_liveness().is_empty()
+    }
+
     /// Returns the checks for which the log patterns provide the facts.
     pub(in crate::programs) fn consensus_checks(&self) -> ConsensusChecks {
         let enforcement = |is_observable| match (is_observable, self.is_consensus) {
