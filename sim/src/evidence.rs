@@ -41,6 +41,8 @@ pub enum EvidenceCounter {
     NeedsClockFault,
     /// Runs that have had all events of their `sequence`.
     SequenceCompleted,
+    /// Set if the logs of programs are checked as those of a consensus group.
+    ChecksConsensus,
 }
 
 impl EvidenceCounter {
@@ -62,6 +64,7 @@ impl EvidenceCounter {
             Self::RequiresFault => "evidence\trequires-fault",
             Self::NeedsClockFault => "evidence\tneeds-clock-fault",
             Self::SequenceCompleted => "evidence\tsequence-completed",
+            Self::ChecksConsensus => "evidence\tchecks-consensus",
         }
     }
 
@@ -162,6 +165,10 @@ impl Remark {
     pub const UNFINISHED_CHANGE: &str = "unfinished-change";
     /// The kind of the gap of a wait whose end no client has observed within the recovery bound.
     pub const UNOBSERVED_RECOVERY: &str = "unobserved-recovery";
+    /// The kind of the gap of programs that log no campaign. It applies only if no run has one.
+    pub const NO_CANDIDATES: &str = "no-candidates";
+    /// The kind of the gap of programs whose logs do not show that they catch up.
+    pub const NO_APPLIED_INDEX: &str = "no-applied-index";
 
     /// The kind of the gap of a bound that too few seeds have measured.
     pub const TOO_FEW_SEEDS: &str = "too-few-seeds";

@@ -75,6 +75,7 @@ impl Evidence<'_> {
         let applies = |remark: &Remark| match remark.kind.as_str() {
             Remark::IGNORED_COMMAND => false,
             Remark::IDLE_TARGETS | Remark::UNFINISHED_CHANGE => remark.is_in_all_runs(self.0),
+            Remark::NO_CANDIDATES => self.0.milestones.get("candidate").is_none_or(|&matches| matches == 0),
             _ => true,
         };
         let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().filter(applies).map(gap);
@@ -222,9 +223,14 @@ impl Evidence<'_> {
                 "check the responses in a trace, or raise `duration`",
             );
         }
+        let checked = if self.has(Counter::ChecksConsensus) {
+            "exits, readiness and the consensus group's logs"
+        } else {
+            "exits and readiness"
+        };
         self.0.properties().is_empty().then(|| Gap {
             kind: "no-workload".to_owned(),
-            reason: "only exits and readiness were checked".to_owned(),
+            reason: format!("only {checked} were checked"),
             remedy: "add clients, test commands or assertions".to_owned(),
             prevents_pass: false,
         })

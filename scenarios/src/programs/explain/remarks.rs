@@ -2,7 +2,7 @@
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{Enforcement, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Enforcement, EvidenceCounter, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 
 use crate::programs::keys::READY_AFTER_HEAL;
@@ -13,6 +13,7 @@ use crate::programs::spec::program::{Program, READY};
 /// Adds the remarks on a passing run.
 pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverage: &mut Coverage) {
     let plan = setting.plan;
+    EvidenceCounter::ChecksConsensus.count_if(program.checks_consensus(), coverage);
     add_consensus_gaps(program, coverage);
     if !program.tracks_peers() || plan.heal.is_none() || !plan.check.enables(READY_AFTER_HEAL.0) {
         return;
@@ -89,7 +90,12 @@ fn add_consensus_gaps(program: &Program, coverage: &mut Coverage) {
     let epoch = r"`(?<epoch>\d+)` to the pattern `leader`";
     add(checks.one_leader == Enforcement::Ignored, "no-epochs", "one leader for each epoch", epoch);
     let roles = "the patterns `candidate` and `follower`";
-    add(checks.rejoin == Enforcement::Ignored, "no-candidates", "that no member remains a candidate", roles);
+    add(checks.rejoin == Enforcement::Ignored, Remark::NO_CANDIDATES, "that no member remains a candidate", roles);
     let lacks_index = program.patterns_named(APPLIED.0).next().is_none();
-    add(lacks_index, "no-applied-index", "that every member catches up", "the pattern `applied`");
+    add(lacks_index, Remark::NO_APPLIED_INDEX, "that every member catches up", "the pattern `applied`");
+    if coverage.milestones.get("candidate") == Some(&0) {
+        let reason = "that no member remains a candidate, because the pattern `candidate` matched no log line";
+        let remedy = "correct it in [program.log], or add a fault that causes an election";
+        Remark::new(RemarkClass::Gap, Remark::NO_CANDIDATES, reason, remedy).add_to(coverage);
+    }
 }

@@ -1,6 +1,8 @@
 //! Programs that form a consensus group: the checks of their logs, and their membership changes.
 
 use regex_lite::Regex;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::Duty;
 use shaketable_sim::protocol::internal::{ConsensusChecks, Enforcement};
 
 use super::program::Program;
@@ -23,6 +25,25 @@ impl Program {
     pub(in crate::programs) fn patterns_named(&self, wanted: &str) -> impl Iterator<Item = &Regex> {
         let patterns = self.groups.iter().filter(|group| group.nodes > 0).flat_map(|group| &group.software.patterns);
         patterns.filter(move |(name, _)| *name == wanted).map(|(_, pattern)| pattern)
+    }
+
+    /// Returns whether the checks after the heal wait for a node of a consensus group.
+    pub(in crate::programs) fn is_consensus_member(&self, node: NodeId, nodes: usize) -> bool {
+        self.is_consensus == Some(true)
+            && node.index() < nodes
+            && self.group_of(node.index(), nodes).duty != Duty::Nothing
+    }
+
+    /// Returns the properties of liveness that the log patterns let a consensus group violate.
+    pub(in crate::programs) fn consensus_liveness(&self) -> Vec<&'static str> {
+        let has_index = self.is_consensus == Some(true) && self.patterns_named(APPLIED.0).next().is_some();
+        let rejoin = (self.consensus_checks().rejoin == Enforcement::Enforced).then_some("liveness/rejoin");
+        rejoin.into_iter().chain(has_index.then_some("liveness/catch-up")).collect()
+    }
+
+    /// Returns whether the logs can violate any check of a consensus group.
+    pub(in crate::programs) fn checks_consensus(&self) -> bool {
+        self.consensus_checks().one_leader == Enforcement::Enforced || !self.consensus_liveness().is_empty()
     }
 
     /// Returns the checks for which the log patterns provide the facts.

@@ -7,7 +7,7 @@ use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
 use crate::outcome::Abort;
 use crate::plan::Plan;
-use crate::protocol::hosting::{Hosting, Requirement};
+use crate::protocol::hosting::{Hosting, NeededFor, Requirement};
 use crate::run::Verdict;
 use crate::slab::Handle;
 use crate::time::Instant;
@@ -18,6 +18,7 @@ mod commands;
 mod control;
 mod final_reads;
 mod freezer;
+mod indexes;
 mod operator;
 mod pace;
 mod programs;
@@ -38,6 +39,8 @@ pub(super) struct Hosted {
     test_commands: Option<commands::TestCommands>,
     operator: Option<operator::Operator>,
     after: after::After,
+    /// What each node has logged as its applied index.
+    indexes: Vec<indexes::Logged>,
     /// The end of the period without faults that a program has requested.
     quiet_until: Instant,
     overtime_since: Option<Instant>,
@@ -52,6 +55,7 @@ impl Hosted {
             test_commands: None,
             operator: None,
             after: after::After::NotStarted,
+            indexes: vec![indexes::Logged::default(); plan.nodes],
             quiet_until: Instant::ZERO,
             overtime_since: None,
             sites: sites::SiteCounts::default(),
@@ -161,10 +165,16 @@ impl Core<'_> {
         let verdict = self.review_operations(verdict);
         let stalled = matches!(&verdict, Verdict::Violation(violation) if violation.check == "liveness")
             || self.healed.as_ref().is_some_and(|healed| healed.invariant_failed);
-        let applies = |required: &&Requirement| verdict == Verdict::Pass || (stalled && required.explains_stall);
+        let applies = |required: &&Requirement| match required.needed_for {
+            NeededFor::Pass => verdict == Verdict::Pass,
+            NeededFor::PassOrStall => verdict == Verdict::Pass || stalled,
+            NeededFor::Rejoin => matches!(&verdict, Verdict::Violation(it) if it.signature() == "liveness/rejoin"),
+        };
         let is_missed = |required: &&Requirement| self.coverage.milestones.get(required.milestone) == Some(&0);
         match (hosting.required.iter().filter(applies).find(is_missed), verdict) {
-            (Some(missed), Verdict::Violation(mut violation)) if self.has_effective_fault() => {
+            (Some(missed), Verdict::Violation(mut violation))
+                if missed.needed_for == NeededFor::PassOrStall && self.has_effective_fault() =>
+            {
                 self.diagnosis.missed_requirement = true;
                 violation.story.push(format!(
                     "a run without faults reaches a milestone that this one never did: {}",

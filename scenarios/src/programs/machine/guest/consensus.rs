@@ -3,18 +3,20 @@
 use serde_json::Value;
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::Duty;
 use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass, Standing};
 use shaketable_sim::time::Span;
 
 use super::{Cluster, Guest};
 use crate::programs::machine::io::{Action, Io};
-use crate::programs::machine::log::{Log, captured};
+use crate::programs::machine::log::{Log, captured, is_crash_report};
 use crate::programs::spec::consensus::{APPLIED, has_capture};
 use crate::programs::spec::template::CommandLine;
 
 /// The delay before a node restarts that has exited while it joins or leaves.
 const RESTART_DELAY: Span = Span::secs(1);
+
+/// A program that runs for longer than this after a crash report has survived it.
+const CRASH_REPORT_TIME: Span = Span::secs(1);
 
 impl Cluster {
     fn standing(&self, node: NodeId) -> Standing {
@@ -38,6 +40,9 @@ impl Guest {
     /// Handles a log line that has matched these patterns.
     pub(super) fn note_consensus_state(&mut self, line: &str, matched: &[&str], io: &mut Io<'_>) {
         let (program, patterns) = (&self.config.program, &self.config.software(self.me).patterns);
+        if program.membership.is_some() && is_crash_report(line) {
+            self.log.crash_report_at = Some(self.now);
+        }
         let is_consensus = program.is_consensus == Some(true);
         let mut capture = |(name, group): (&str, &str)| {
             let is_captured = |(known, pattern): &(&str, _)| *known == name && has_capture(pattern, group);
@@ -53,9 +58,17 @@ impl Guest {
         };
         let (epoch, applied) = (capture(("leader", "epoch")), capture(APPLIED));
         io.actions.extend(epoch.map(|epoch| Action::Program(ProgramEvent::Elected(self.me, epoch))));
-        let is_replica = || program.group_of(self.me.index(), self.config.nodes).duty == Duty::CatchUp;
-        if let Some(index) = applied.filter(|_| is_consensus && self.me.index() < self.config.nodes && is_replica()) {
+        let is_member = || program.is_consensus_member(self.me, self.config.nodes);
+        if let Some(index) = applied.filter(|_| is_member()) {
             self.log.note_applied(index);
+            io.actions.push(Action::Program(ProgramEvent::Applied(index)));
+        }
+        if is_consensus && self.me.index() < self.config.nodes && matched.contains(&"leader") && !is_member() {
+            let group = program.group_of(self.me.index(), self.config.nodes).name;
+            let reason = format!("that the nodes of `{group}` rejoin and catch up, because they need no quorum");
+            let remedy = "run them as a group with the role `replica` or `coordinator`";
+            let remark = Remark::new(RemarkClass::Gap, "exempt-recovery", &reason, remedy);
+            io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
         }
     }
 
@@ -101,8 +114,11 @@ impl Guest {
     }
 
     /// A server may exit when it learns of its removal, or cannot reach the cluster that it joins.
+    /// It must not crash, which most runtimes show with a report and an ordinary exit code.
     pub(super) fn may_exit_as_non_member(&self, status: ExitStatus) -> bool {
-        self.cluster.standing(self.me) != Standing::Member && !status.is_crash()
+        let follows_report = self.log.crash_report_at.is_some_and(|at| self.now <= at + CRASH_REPORT_TIME);
+        let is_crash = status.is_crash() || (follows_report && status != ExitStatus::Code(0));
+        self.cluster.standing(self.me) != Standing::Member && !is_crash
     }
 
     pub(super) fn restart_as_non_member(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
