@@ -75,6 +75,8 @@ pub struct CommandView {
     pub now: Instant,
     /// Whether the faults have ended.
     pub is_healed: bool,
+    /// Until when a membership change has suspended the schedule after the heal, or else time 0.
+    pub held_until: Instant,
     /// For each slot, the index in the history of its running command.
     pub running: Vec<Option<usize>>,
     /// For each slot, the number of commands so far.

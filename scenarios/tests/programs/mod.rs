@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
 mod after_clients;
+mod after_members;
 mod application_faults;
 mod applications;
 mod assertions;

@@ -42,6 +42,8 @@ pub struct Hosting {
     pub membership: Option<Membership>,
     /// The time limit of the command `after`, if it follows the clients.
     pub after_within: Option<Span>,
+    /// Whether the lists of a test command after the heal omit the nodes that need not recover.
+    pub unlists_exempt_nodes: bool,
     /// Whether a clock fault outside the fault model excuses a violation.
     pub relies_on_clock: bool,
 }

@@ -250,6 +250,10 @@ fn hosting(program: &Program) -> Hosting {
             .as_ref()
             .map(|it| if it.join.is_some() { Membership::Join } else { Membership::Restart }),
         after_within: program.after_clients.as_ref().map(|tests| tests.within.unwrap_or(DEFAULT_WITHIN)),
+        // Other scenarios may depend on complete lists, for example to find the shard of a key.
+        unlists_exempt_nodes: program.after_clients.is_some()
+            || program.is_consensus == Some(true)
+            || program.membership.is_some(),
         relies_on_clock: program.relies_on_clock,
     }
 }

@@ -1,4 +1,5 @@
-//! Runs the command `after` of a scenario with clients, once their history has passed.
+//! Runs the command `after` of a scenario with clients, once their history has passed, and
+//! selects the nodes that a command lists after the heal.
 
 use crate::faults::hosted::Control;
 use crate::id::{ClientId, NodeId};
@@ -38,13 +39,21 @@ impl Core<'_> {
             After::Running(since) if since + within <= self.end => (After::Expired, Control::Expire(ClientId::at(0))),
             _ => return,
         };
-        // A permanent fault may have left some members down, and the command cannot ask those.
-        let is_absent = |node: &NodeId| !self.machines[node.index()].up || self.machines[node.index()].is_paused();
-        for node in NodeId::all(self.plan.nodes).filter(is_absent) {
+        let machine = NodeId::at(self.plan.nodes);
+        (self.now, self.hosted_mut().after) = (self.end, after);
+        self.unlist_exempt_nodes(machine);
+        self.send_control(&[machine], control);
+    }
+
+    /// Removes the nodes that need not answer from the lists of a command that is about to start on
+    /// this machine. A script cannot tell them from nodes that have failed to recover.
+    pub(super) fn unlist_exempt_nodes(&self, machine: NodeId) {
+        let applies = self.hosting().is_some_and(|hosting| hosting.unlists_exempt_nodes);
+        let Some(required) = applies.then(|| self.required_nodes_for(self.endpoint(machine))).flatten() else { return };
+        let listed = &required - &self.changing_members();
+        for node in NodeId::all(self.plan.nodes).filter(|node| !listed.contains(node)) {
             self.set_standing(node, Standing::Removed);
         }
-        (self.now, self.hosted_mut().after) = (self.end, after);
-        self.send_control(&[NodeId::at(self.plan.nodes)], control);
     }
 
     pub(super) fn on_after_ended(&mut self) {

@@ -12,6 +12,9 @@ use crate::world::{Core, Event};
 /// same events. An idle schedule skips its steps.
 const TICK: Span = Span::millis(10);
 
+/// The interval at which the schedule looks whether a membership change has ended.
+const CHANGE_POLL: Span = Span::millis(100);
+
 #[derive(Clone)]
 pub(super) struct TestCommands {
     /// For each slot, the incarnation of the machine on which its last command started.
@@ -22,6 +25,8 @@ pub(super) struct TestCommands {
     was_busy: bool,
     /// The time of the next step. A tick at another time has been replaced by an earlier one.
     next_step: Instant,
+    /// See [`CommandView::held_until`].
+    held_until: Instant,
     is_finished: bool,
 }
 
@@ -39,6 +44,7 @@ impl Core<'_> {
                 last_busy: None,
                 was_busy: false,
                 next_step: self.now,
+                held_until: Instant::ZERO,
                 is_finished: false,
             };
             self.hosted_mut().test_commands = Some(commands);
@@ -121,7 +127,13 @@ impl Core<'_> {
 
     /// Returns until when no further step is needed.
     fn step_test_commands(&mut self) -> Instant {
+        // The final checks need the resulting members. The rule of recovery bounds this wait.
+        if self.may_demand_change() && !self.changing_members().is_empty() {
+            self.test_commands_mut().held_until = self.now + CHANGE_POLL;
+            return self.now + CHANGE_POLL;
+        }
         let view = CommandView {
+            held_until: self.test_commands_mut().held_until,
             seed: self.seed,
             now: self.now,
             running: self.clients.iter().map(Client::waits_for).collect(),
@@ -144,6 +156,7 @@ impl Core<'_> {
             CommandStep::Start(slot, machine) => {
                 let incarnation = self.machines[machine.index()].incarnation;
                 self.test_commands_mut().incarnations[slot.index()] = incarnation;
+                self.unlist_exempt_nodes(machine);
                 self.invoke(slot);
             }
             CommandStep::Signal(machine, control) => self.signal(machine, control),

@@ -97,6 +97,12 @@ impl Core<'_> {
         self.current_step().filter(|step| step.is_addition).map(|step| step.node)
     }
 
+    /// Returns the nodes whose addition or removal has been requested, and is not complete.
+    pub(super) fn changing_members(&self) -> BTreeSet<NodeId> {
+        let Some(Operator { members, wanted, step, .. }) = self.operator() else { return BTreeSet::new() };
+        members.symmetric_difference(wanted).copied().chain(step.as_ref().map(|step| step.node)).collect()
+    }
+
     /// Handles the fault `reconfigure`. It replaces an earlier request after the step in progress.
     pub(in crate::world) fn request_members(&mut self, command: usize, recipient: NodeId, wanted: &[NodeId]) {
         let wanted = &self.replicas() & &wanted.iter().copied().collect();

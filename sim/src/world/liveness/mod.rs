@@ -7,6 +7,7 @@
 //! - `stability` requires the cluster to keep its leader, and `snapshot_loop` its followers to keep
 //!   up.
 //! - `convergence` compares the replicas at the end of the run.
+//! - `final_checks` selects the nodes that a test command can expect to have recovered.
 //! - `deadlock` detects a cluster that has stopped, in runs without a heal.
 //! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut
 //!   off from a working leader.
@@ -14,6 +15,7 @@
 
 mod convergence;
 mod deadlock;
+mod final_checks;
 mod healing;
 mod health;
 mod overtime;

@@ -110,9 +110,10 @@ impl CommandSchedule<Commands> for Schedule {
         } else if !view.is_healed {
             return if state.can_start_workload() { view.now } else { self.heal };
         }
-        let starts = view.running.iter().flatten().map(|&index| history[index].invoked.at.max(self.heal));
+        let calm = state.calm_since();
+        let starts = view.running.iter().flatten().map(|&index| history[index].invoked.at.max(calm));
         let limits = [DEFAULT_WITHIN, LONG_WITHIN, LONG_WITHIN.times(4), GRACE].into_iter().chain(tests.within);
-        let deadlines = starts.chain([self.heal]).flat_map(|start| limits.clone().map(move |limit| start + limit));
+        let deadlines = starts.chain([calm]).flat_map(|start| limits.clone().map(move |limit| start + limit));
         deadlines.chain([self.end]).filter(|at| *at > view.now).min().unwrap_or(view.now)
     }
 
@@ -157,6 +158,11 @@ struct State<'a> {
 }
 
 impl<'a> State<'a> {
+    /// Returns the start of the time limits: the heal, or the end of a later membership change.
+    fn calm_since(&self) -> Instant {
+        self.schedule.heal.max(self.view.held_until)
+    }
+
     fn is(&self, operation: &Operation<Commands>, wanted: impl Fn(Kind) -> bool) -> bool {
         self.tests.command(&operation.op.command).is_some_and(|command| wanted(command.kind))
     }
@@ -285,9 +291,9 @@ impl<'a> State<'a> {
     /// Returns whether a running command has used up its time.
     fn is_overdue(&self, operation: &Operation<Commands>) -> bool {
         if !self.tests.is_patient {
-            return self.view.now >= self.schedule.heal + self.tests.within.unwrap_or(DEFAULT_WITHIN);
+            return self.view.now >= self.calm_since() + self.tests.within.unwrap_or(DEFAULT_WITHIN);
         }
-        let waited = self.view.now.since(operation.invoked.at.max(self.schedule.heal));
+        let waited = self.view.now.since(operation.invoked.at.max(self.calm_since()));
         // Waiting costs CPU time, and a command that ends in other starts is probably stuck.
         let is_expendable =
             || self.starts_like(operation).any(has_ended) && !self.tests.relies_on_finally(self.schedule.template);
@@ -296,7 +302,7 @@ impl<'a> State<'a> {
 
     /// Returns whether an operation started so late that no fault explains why it is stuck.
     fn is_retry(&self, operation: &Operation<Commands>) -> bool {
-        operation.invoked.at >= self.schedule.heal + DEFAULT_WITHIN
+        operation.invoked.at >= self.calm_since() + DEFAULT_WITHIN
     }
 
     /// Handles the commands that were killed at a default limit. A driver may have waited on a
@@ -317,7 +323,7 @@ impl<'a> State<'a> {
     /// Cancels the commands from before the heal, and runs `during` again.
     fn retest(&self) -> Option<Step> {
         let second = self.started(|kind| kind == Kind::During).nth(1);
-        let is_late = self.view.now >= self.schedule.heal + LONG_WITHIN;
+        let is_late = self.view.now >= self.calm_since() + LONG_WITHIN;
         match (self.running(|_| true).next(), second) {
             _ if is_late => Some((CommandStep::Inconclusive("the second start has not ended".to_owned()), None)),
             (Some(earlier), None) => self.signal(earlier, Control::Cancel),
@@ -334,7 +340,7 @@ impl<'a> State<'a> {
         // A check may have to wait for a driver, its retry, and another check.
         let default = if self.tests.is_patient { LONG_WITHIN.times(4) } else { DEFAULT_WITHIN };
         let within = self.tests.within.unwrap_or(default);
-        let is_late = self.view.now >= self.schedule.heal + within;
+        let is_late = self.view.now >= self.calm_since() + within;
         let undecided = |command: &str, what: &str| {
             let why = format!(
                 "the command `{command}` {what} within {within} of the heal; the limit is `within` in [program.test]"
@@ -350,7 +356,7 @@ impl<'a> State<'a> {
         let is_missing = |launch: &Launch<'_>| !self.started(|kind| kind == launch.command.kind).any(has_ended);
         let next = self.final_command().into_iter().chain(self.choose(Kind::After)).find(is_missing);
         let has_grace = self.tests.is_patient && self.tests.from_images && next.is_some();
-        if has_grace && self.view.now < self.schedule.heal + GRACE {
+        if has_grace && self.view.now < self.calm_since() + GRACE {
             return WAIT;
         }
         let kills = next.is_some_and(|launch| launch.command.kind == Kind::Eventually);
