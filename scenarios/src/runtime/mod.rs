@@ -18,6 +18,7 @@ use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::internal::Remark;
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Checkpoint, Run};
 use shaketable_sim::time::Span;
@@ -197,6 +198,11 @@ pub(crate) trait Runtime: Any + Sync {
 
     /// Returns the size up to which generated runs may pad the values that clients write.
     fn largest_value(&self, _: &Setting<'_>) -> Option<u64> {
+        None
+    }
+
+    /// Returns the gap of the sizes that [`largest_value`](Runtime::largest_value) rules out.
+    fn untested_values(&self, _: &Setting<'_>) -> Option<Remark> {
         None
     }
 

@@ -77,6 +77,7 @@ mod tools;
 mod traffic;
 mod triage;
 mod trials;
+mod value_sizes;
 mod workloads;
 
 use std::fs;

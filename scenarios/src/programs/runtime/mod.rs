@@ -15,7 +15,7 @@ use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{PropertyState, RUNS_WITHOUT_WORKLOAD};
+use shaketable_sim::protocol::internal::{PropertyState, RUNS_WITHOUT_WORKLOAD, Remark};
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_sim::time::Span;
@@ -23,6 +23,7 @@ use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 use shaketable_verdicts::suite::Test;
 
+use self::value_sizes::ValueSizes;
 use super::explain::{cause, controls, evidence, provenance, remarks, requests, trace_names, versions};
 use super::keys::SYNC_STARTUP;
 use super::keys::search::{RACE_SCRIPT, TEMPLATE_ERROR};
@@ -56,14 +57,14 @@ pub(crate) struct Supervised {
     redaction: OnceLock<Redaction>,
     /// The result of the rehearsal of the operation templates, once it has one.
     template_error: Mutex<Option<Option<String>>>,
-    largest_value: OnceLock<Option<u64>>,
+    value_sizes: OnceLock<ValueSizes>,
 }
 
 impl Supervised {
     pub(super) fn new(program: Arc<Program>, discovery: Option<Plan>) -> Supervised {
         let inputs = Tracker::new(Arc::clone(&program));
-        let (redaction, template_error, largest_value) = Default::default();
-        Supervised { program, discovery, inputs, redaction, template_error, largest_value }
+        let (redaction, template_error, value_sizes) = Default::default();
+        Supervised { program, discovery, inputs, redaction, template_error, value_sizes }
     }
 
     /// Runs the start-up alone. See [`boot`].
@@ -107,6 +108,11 @@ impl Supervised {
             *known = Some(error).filter(|_| !cancellation::is_requested());
         }
         known.clone().flatten()
+    }
+
+    /// The first call rehearses the sizes.
+    fn value_sizes(&self, setting: &Setting<'_>) -> &ValueSizes {
+        self.value_sizes.get_or_init(|| value_sizes::try_sizes(&self.program, setting))
     }
 
     /// Masks the secrets in a result, and derives the cause of its violation.
@@ -296,7 +302,11 @@ impl Runtime for Supervised {
     }
 
     fn largest_value(&self, setting: &Setting<'_>) -> Option<u64> {
-        *self.largest_value.get_or_init(|| value_sizes::largest(&self.program, setting))
+        self.value_sizes(setting).largest
+    }
+
+    fn untested_values(&self, setting: &Setting<'_>) -> Option<Remark> {
+        self.value_sizes(setting).gap(&|text| self.mask(text))
     }
 
     fn dependencies(&self, nodes: usize) -> Vec<NodeId> {

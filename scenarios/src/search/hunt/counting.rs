@@ -105,7 +105,10 @@ impl<'a> Hunt<'a> {
         if *deterministic {
             lane.add_example(one, counted);
             match &run.verdict {
-                Verdict::Pass => lane.completed += run.coverage.completed_ops,
+                Verdict::Pass => {
+                    lane.completed += run.coverage.completed_ops;
+                    self.scenarios[one.lane].untested_values().iter().for_each(|gap| gap.add_to(&mut lane.coverage));
+                }
                 Verdict::Violation(_) => met_before = Some(self.count_violation(one, &attempt)),
                 Verdict::AssumptionExceeded(proof) => count_doubt(&mut lane.exceeded, seed, proof),
                 Verdict::Inconclusive(budget) => count_doubt(&mut lane.inconclusive, seed, budget),

@@ -61,6 +61,8 @@ enum End {
         why: String,
         is_corrupt: bool,
     },
+    /// The result has a padded value of the wrong length.
+    Damaged(String),
     Failure(Failure),
 }
 
@@ -312,6 +314,11 @@ impl Client {
                 return Err(unknown("status 202 is no acknowledgement; wait with `until`, or write `ok = 202`"));
             }
             Meaning::Success(found) => {
+                if let Some(why) = found.as_ref().and_then(|found| self.damage(template, operation, found, reply)) {
+                    // Without faults, the cause may be a template that returns a part of the value.
+                    let is_rehearsal = self.cluster.ledger.borrow().transcript.is_some();
+                    return if is_rehearsal { Err(Failure::Fatal(why)) } else { Ok(Some(End::Damaged(why))) };
+                }
                 operation.found = found.unwrap_or(operation.found.take());
                 if is_last {
                     return result(&operation.found, &operation.values);
@@ -323,6 +330,14 @@ impl Client {
         operation.is_sent = false;
         operation.has_effect = true;
         Ok(None)
+    }
+
+    /// Describes a result that is valid as a number, but whose padding is not what was written.
+    fn damage(&self, template: &Template, operation: &Operation, found: &Value, reply: &Reply) -> Option<String> {
+        let size = self.config.value_size?;
+        let length = outcome::damaged_length(found, reply, size)?;
+        let is_result = outcome::result(template.kind.returns, found, &operation.values).is_ok();
+        is_result.then(|| format!("a value was written with {size} bytes, but returned with {length}"))
     }
 
     /// Withdraws the command of the last request, if it has one.
@@ -351,6 +366,10 @@ impl Client {
             }
             End::Invalid { why, is_corrupt } => {
                 self.report_invalid(printable(&format!("{} at {node}: {why}", step.name)), step, is_corrupt);
+                ("info", why)
+            }
+            End::Damaged(why) => {
+                self.actions.push(Action::InvalidResult(printable(&format!("{} at {node}: {why}", step.name))));
                 ("info", why)
             }
             End::Failure(Failure::Fatal(why)) => {

@@ -84,6 +84,25 @@ pub(super) fn is_corrupt(step: &Step, returns: Returns, found: &Value) -> bool {
     }
 }
 
+/// Returns the length of a padded value in `found` that has lost or gained bytes. A server may
+/// return the number without its padding, and a selector may take a part of an intact value.
+pub(super) fn damaged_length(found: &Value, reply: &Reply, size: usize) -> Option<usize> {
+    /// The widest column of a numeric type that is filled with zeros: `DECIMAL(65)` in MySQL.
+    const NUMBER_WIDTH: usize = 65;
+    fn numerals(text: &str) -> impl Iterator<Item = &str> {
+        text.split(|letter: char| !letter.is_ascii_digit()).filter(|digits| digits.len() > NUMBER_WIDTH)
+    }
+    let is_intact = |digits: &str| {
+        digits.len() == size || numerals(&reply.text).any(|whole| whole.len() == size && whole.ends_with(digits))
+    };
+    match found {
+        Value::String(text) => numerals(text).find(|digits| !is_intact(digits)).map(str::len),
+        Value::Array(items) => items.iter().find_map(|item| damaged_length(item, reply, size)),
+        Value::Object(fields) => fields.values().find_map(|field| damaged_length(field, reply, size)),
+        _ => None,
+    }
+}
+
 /// A response without any text is empty. Any other that lacks the value may be an error page.
 fn select(extract: &Extract, reply: &Reply) -> Result<Value, &'static str> {
     let text = reply.text.trim();

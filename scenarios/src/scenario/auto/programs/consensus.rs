@@ -3,14 +3,15 @@
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Value;
+use shaketable_sim::protocol::internal::Remark;
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::time::Span;
 
 use super::builder::{Builder, STOPS};
 use crate::programs::keys::operations::set_value_size;
-use crate::scenario::Scenario;
 use crate::scenario::auto::disruption::fault;
 use crate::scenario::auto::sample::{log_uniform, percent, scale};
+use crate::scenario::{Scenario, Strategy};
 
 /// One in this many random runs has large values.
 const LARGE_VALUE_INTERVAL: u64 = 6;
@@ -34,6 +35,12 @@ const ABSENCE: Span = Span::secs(6);
 impl Scenario {
     fn largest_value(&self) -> Option<u64> {
         self.runtime.largest_value(&self.setting(None, Seed(0)))
+    }
+
+    /// Returns the gap of the large values that generated runs omit, because they do not work.
+    pub(crate) fn untested_values(&self) -> Option<Remark> {
+        let is_generated = self.has_dense_faults() && self.strategy != Strategy::File && !self.is_scripted();
+        is_generated.then(|| self.runtime.untested_values(&self.setting(None, Seed(0))))?
     }
 
     /// Pads the values of a run, and slows its clients down if they would write too much.
