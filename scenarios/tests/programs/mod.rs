@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
 mod after_clients;
+mod after_members;
 mod application_faults;
 mod applications;
 mod assertions;
@@ -77,6 +78,7 @@ mod tools;
 mod traffic;
 mod triage;
 mod trials;
+mod value_sizes;
 mod workloads;
 
 use std::fs;
