@@ -60,7 +60,7 @@ fn a_member_must_end_its_campaign() {
     run("rejoin", &format!("{stuck}; sleep 60; echo follower"), ENFORCED, 0);
     let bounded = format!("{ENFORCED}\n[heal]\nwithin = '10s'");
     let campaigns = "echo applied 7; while :; do echo candidate; sleep 0.4; echo follower; sleep 0.2; done";
-    assert_has(&run("rejoin", campaigns, &bounded, 1), &["liveness/rejoin"]);
+    assert_has(&run("rejoin", campaigns, &bounded, 1), &["liveness/rejoin", "n3 has campaigned repeatedly"]);
     let progress = "sleep 0.1; i=$((i + 1)); echo applied $((i > 3 ? i + 7 : 7)); sleep 0.1";
     run("rejoin", &campaigns.replace("sleep 0.2", progress), &bounded, 0);
 }

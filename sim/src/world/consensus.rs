@@ -100,6 +100,14 @@ impl Core<'_> {
             && ((is_candidate && self.now < healed_at + self.recovery.bound) || self.keeps_campaigning(node, healed_at))
     }
 
+    pub(super) fn describe_campaigns(&self, node: NodeId) -> String {
+        let since = self.machines[node.index()].candidate_since;
+        match self.campaigns(node).last_end {
+            Some(_) => format!("{node} has campaigned repeatedly since the heal, last at {since}"),
+            None => format!("{node} has been a candidate since {since}"),
+        }
+    }
+
     /// Adds a remark to a passing run if a node has not rejoined, and that is not enforced.
     pub(super) fn review_candidates(&mut self) {
         let (Enforcement::Reviewed(remedy), Some(healed)) = (self.traits.consensus.rejoin, &self.healed) else {

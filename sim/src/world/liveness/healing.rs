@@ -213,7 +213,7 @@ impl Core<'_> {
         }
         let applied = machine.observation.applied;
         if !self.lacks_entries(node, commit) {
-            return self.with_node_names(&format!("{node} has been a candidate since {}", machine.candidate_since));
+            return self.with_node_names(&self.describe_campaigns(node));
         }
         match machine.observation.leader {
             _ if self.hosted.is_some() && self.is_silent(node) => self.with_node_names(&format!(
