@@ -61,6 +61,10 @@ fn a_member_must_end_its_campaign() {
     let bounded = format!("{ENFORCED}\n[heal]\nwithin = '10s'");
     let campaigns = "echo applied 7; while :; do echo candidate; sleep 0.4; echo follower; sleep 0.2; done";
     assert_has(&run("rejoin", campaigns, &bounded, 1), &["liveness/rejoin", "n3 has campaigned repeatedly"]);
+    let leaderless = Project(folder("consensus-leaderless"));
+    let server = SERVER.replace("echo leader in 5", "echo leader in 5 && echo follower");
+    file(&leaderless.0, "server.sh", &server.replace("RESTARTED", campaigns));
+    leaderless.run(&GROUP.replace("KEY", &bounded), 0);
     let progress = "sleep 0.1; i=$((i + 1)); echo applied $((i > 3 ? i + 7 : 7)); sleep 0.1";
     run("rejoin", &campaigns.replace("sleep 0.2", progress), &bounded, 0);
 }

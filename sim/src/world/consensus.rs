@@ -12,7 +12,7 @@ use crate::time::{Instant, Span};
 
 const COARSE_EPOCHS: &str = "the log has higher terms than `Replica::observe` reports; report those terms as epochs";
 
-/// The campaigns that a node has given up since the heal, and since it last applied an entry.
+/// The campaigns that a node has given up under one leader, without applying an entry.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Campaigns {
     total: Span,
@@ -59,10 +59,8 @@ impl Core<'_> {
     pub(super) fn note_campaign(&mut self, node: NodeId, before: Role, after: Role) {
         let Some(healed_at) = self.healed.as_ref().map(|healed| healed.at) else { return };
         let mut campaigns = self.campaigns(node);
-        if after == Role::Leader {
-            campaigns = Campaigns::default();
-        } else if before == Role::Candidate {
-            let start = self.machines[node.index()].candidate_since.max(healed_at);
+        if before == Role::Candidate {
+            let start = self.machines[node.index()].candidate_since.max(healed_at).max(self.elected);
             (campaigns.total, campaigns.last_end) = (campaigns.total + self.now.since(start), Some(self.now));
         } else if let (Role::Candidate, Some(end)) = (after, campaigns.last_end) {
             campaigns.longest_pause = campaigns.longest_pause.max(self.now.since(end));
@@ -70,17 +68,20 @@ impl Core<'_> {
         self.machines[node.index()].campaigns = campaigns;
     }
 
-    /// A node that has applied an entry since its last campaign had rejoined.
+    /// A node that has applied an entry since its last campaign had rejoined. Without a lasting
+    /// leader, every correct node may campaign repeatedly.
     fn campaigns(&self, node: NodeId) -> Campaigns {
         let machine = &self.machines[node.index()];
-        if machine.campaigns.last_end > Some(machine.advanced) { machine.campaigns } else { Campaigns::default() }
+        let has_leader = || self.machines.iter().any(|other| other.observation.role == Role::Leader);
+        let is_current = machine.campaigns.last_end > Some(machine.advanced.max(self.elected)) && has_leader();
+        if is_current { machine.campaigns } else { Campaigns::default() }
     }
 
     /// Returns whether a node is a candidate, or in a pause like those between its campaigns.
     fn is_campaigning(&self, node: NodeId) -> bool {
         let Campaigns { last_end, longest_pause, .. } = self.campaigns(node);
         self.machines[node.index()].observation.role == Role::Candidate
-            || last_end.is_some_and(|end| longest_pause > Span::ZERO && self.now <= end + longest_pause)
+            || last_end.is_some_and(|end| longest_pause > Span::ZERO && self.now <= end + longest_pause.times(2))
     }
 
     /// Returns whether a node still campaigns, and has been a candidate for at least half of the
