@@ -119,6 +119,26 @@ fn a_node_that_has_missed_its_removal_is_no_member() {
 }
 
 #[test]
+fn a_removed_node_is_no_voter_in_a_later_change() {
+    let scenario = r#"
+        protocol = "raft"
+        nodes = 5
+        duration = "6s"
+        seeds = "0..2"
+        raft.membership = "joint"
+        clients = { count = 1, script = ["c1→n1 200ms get k1"] }
+        fault = [
+            { campaign = { node = "n1", at = "1ms" } },
+            { isolate = { node = ["n4", "n5"], at = "1s", permanent = true } },
+            { reconfigure = { node = "n1", members = ["n1", "n2", "n3"], at = "2s" } },
+            { reconfigure = { node = "n1", members = ["n2", "n3"], at = "3s" } },
+        ]
+        expect.bounds = "failover <= 1s"
+    "#;
+    text(&project("columns-removed-twice", scenario), "run s.toml", 0);
+}
+
+#[test]
 fn keys_and_counters_agree_with_the_replay() {
     let (root, scenario) = (Path::new(ROOT), "scenarios/ring/join.toml --seed=1");
     let summary = json_in(root, &format!("replay {scenario}"))["summary"].take();

@@ -1,6 +1,7 @@
 //! Whether the cluster has a leader, for the failover times.
 
 use super::Core;
+use super::nodes::Nodes;
 use crate::id::NodeId;
 use crate::node::Role;
 
@@ -15,7 +16,7 @@ impl Core<'_> {
     }
 
     /// Marks the nodes that are no longer members. A node that has missed its removal keeps its
-    /// role. The members cannot be asked for during a handler, so this follows each fault.
+    /// role. A change can take effect some time after its last step, so this follows each fault.
     pub(super) fn mark_removed_nodes(&mut self) {
         if self.coverage.reconfigurations == 0 || self.traits.several_logs || self.coverage.leader_changes == 0 {
             return;
@@ -24,6 +25,21 @@ impl Core<'_> {
         for (node, machine) in NodeId::all(self.plan.nodes).zip(&mut self.machines) {
             machine.is_removed = !views.includes(node) && !learners.contains(&node);
         }
+    }
+
+    /// Marks the nodes that a step of a membership change omits, according to the node that has
+    /// taken it.
+    pub(super) fn mark_nodes_removed_by(&mut self, nodes: &dyn Nodes, informant: NodeId) {
+        if self.traits.several_logs || self.coverage.leader_changes == 0 {
+            return;
+        }
+        let (sets, learners) =
+            (nodes.voter_sets(informant, self.cluster()).unwrap_or_default(), nodes.learners(informant));
+        for (node, machine) in NodeId::all(self.plan.nodes).zip(&mut self.machines) {
+            let is_member = learners.contains(&node) || sets.iter().any(|voters| voters.members.contains(&node));
+            machine.is_removed = !sets.is_empty() && !is_member;
+        }
+        self.update_leadership();
     }
 
     /// Takes an operation that succeeded although no node seemed able to lead. A quorum can be less
