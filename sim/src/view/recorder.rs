@@ -38,6 +38,8 @@ pub(super) struct NodeData {
     written: Option<u64>,
     /// The event in which its last sync completed.
     last_sync: Option<u64>,
+    /// Whether no change has accompanied or followed its last write.
+    has_written_ahead: bool,
     /// The events with unsynced changes, each with the write that must become durable.
     /// Invariant: both ascend.
     unsynced: VecDeque<(u64, u64)>,
@@ -75,6 +77,9 @@ impl DataRecorder {
         let has_data = !node.logs.is_empty() || !node.tables.is_empty() || node.ring.is_some();
         if has_data && (has_changed || updates.iter().any(is_stored)) {
             node.note_change(event, cause, disk);
+            node.has_written_ahead = false;
+        } else if node.written != Some(disk.written) {
+            node.has_written_ahead = true;
         }
         (node.written, node.is_running) = (Some(disk.written), true);
         updates.extend(node.synced(disk));
@@ -114,7 +119,7 @@ impl NodeData {
             Some(before) if !self.is_running => before.min(disk.written),
             Some(before) if before == disk.written => {
                 // A node may also write first, and change its data when the sync has completed.
-                let has_waited = cause.is_some() && cause == self.last_sync;
+                let has_waited = self.has_written_ahead && cause.is_some() && cause == self.last_sync;
                 if has_waited { disk.durable } else { disk.written + 1 }
             }
             _ => disk.written,

@@ -94,6 +94,12 @@ fn a_change_that_has_waited_for_a_sync_is_durable() {
     assert_eq!(updates.last(), Some(&Update::Synced(4)));
     let updates = recorder.record((NODE, 5, Some(4)), (disk, false), "epoch", &log(&[1, 1]));
     assert_eq!(updates.last(), Some(&entry(2, 1)));
+
+    let disk = DiskPosition { written: 2, durable: 2 };
+    record(recorder, 6, (2, 1), log(&[1, 1, 1]));
+    recorder.synced((NODE, 7), disk);
+    let updates = recorder.record((NODE, 8, Some(7)), (disk, false), "epoch", &log(&[1, 1, 1, 1]));
+    assert_eq!(updates.last(), Some(&entry(4, 1)), "the write belongs to the change of event 6");
 }
 
 #[test]
