@@ -20,6 +20,7 @@ log.leader = '^leader (?<epoch>\d+)'
 
 const SERVER: &str = "[ $1 = n1 ] && echo leader 1
 [ -e /data/state ] || { seq 2000 >/data/state; sync; }
+[ -n \"$UNCHECKED\" ] || seq 2000 | cmp -s - /data/state || exit 1
 exec sleep 9999";
 
 const CLIENTS: &str = r#"
@@ -56,6 +57,19 @@ fn a_node_that_need_not_recover_is_not_listed() {
             run("exempt", "n1,n2", &format!("{clients}{faults}"), 0);
         }
     }
+}
+
+#[test]
+fn a_node_that_runs_with_damaged_data_is_listed() {
+    let rot = fault("rot = { node = 'n3', at = '1s' }");
+    let crash = fault("crash = { node = 'n3', at = '1200ms', for = '100ms' }");
+    run("damaged", "n1,n2,n3", &format!("env.UNCHECKED = 'yes'\n{rot}{crash}"), 0);
+}
+
+#[test]
+fn a_node_that_the_command_cannot_reach_is_reported() {
+    let cut = fault("cut = { from = 'c1', to = 'n3', at = '1s', permanent = true }");
+    assert_has(&run("unreachable", "n1,n2", &format!("{CLIENTS}{cut}"), 0), &["not tested the recovery of", "n3 in"]);
 }
 
 #[test]

@@ -47,12 +47,13 @@ impl Core<'_> {
 
     /// Removes the nodes that need not answer from the lists of a command that is about to start on
     /// this machine. A script cannot tell them from nodes that have failed to recover.
-    pub(super) fn unlist_exempt_nodes(&self, machine: NodeId) {
+    pub(super) fn unlist_exempt_nodes(&mut self, machine: NodeId) {
         let applies = self.hosting().is_some_and(|hosting| hosting.unlists_exempt_nodes);
         let Some(required) = applies.then(|| self.required_nodes_for(self.endpoint(machine))).flatten() else { return };
         let listed = &required - &self.changing_members();
         for node in NodeId::all(self.plan.nodes).filter(|node| !listed.contains(node)) {
             self.set_standing(node, Standing::Removed);
+            self.exempt_from_final_check(node);
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::health::Grade;
 use super::rule::Party;
 use crate::id::{Endpoint, NodeId};
+use crate::node::Role;
 use crate::world::Core;
 
 impl Core<'_> {
@@ -14,8 +15,23 @@ impl Core<'_> {
         let (healed, health) = (self.healed.as_ref()?, self.expected_health());
         let cut_off = self.cut_off_from_leaders(&health, &self.core_since(healed, &health));
         let mut required = self.required_nodes(healed, &health, &cut_off, &healed.members);
+        // A node may refuse damaged data. If it runs instead, it must not serve them.
+        let is_linked = |one, other| health.link(Endpoint::Node(one), Endpoint::Node(other)) == Grade::Healthy;
+        let serves_despite_loss = |&node: &NodeId| {
+            let machine = &self.machines[node.index()];
+            (machine.up && machine.observation.role != Role::Faulty && health.node(node) == Grade::Healthy)
+                && self.is_lost(node)
+                && required.iter().all(|&other| is_linked(node, other) && is_linked(other, node))
+        };
+        required.extend(Vec::from_iter(NodeId::all(self.plan.nodes).filter(serves_despite_loss)));
         required.retain(|&node| health.link(asker, Endpoint::Node(node)) == Grade::Healthy);
         Some(required)
+    }
+
+    /// Reports a member as exempt, because a final check omits it.
+    pub(in crate::world) fn exempt_from_final_check(&mut self, node: NodeId) {
+        let is_member = self.membership_views().includes(node);
+        self.healed.iter_mut().for_each(|healed| healed.exempt.extend(is_member.then_some(Endpoint::Node(node))));
     }
 
     /// Returns whether the rule may still demand the end of a membership change.
