@@ -40,6 +40,7 @@ fn a_node_that_leaves_may_exit_but_not_crash() {
         assert_has(&leave(":", end, 1), &["invariant/no-unplanned-exit"]);
     }
     leave(rust, "echo removed; exit 1", 0);
+    leave(":", "echo 'Traceback (most recent call last):'; sleep 0.2; exit 1", 0);
     leave(":", &format!("{rust}; exit 0"), 0);
 }
 
@@ -56,6 +57,11 @@ fn coordinators_must_rejoin_and_catch_up() {
     group("coordinator", "echo applied 7", 0);
     assert_has(&group("coordinator", "echo applied 3", 1), &["liveness/catch-up", "the applied index 3, but 7"]);
     assert_has(&group("coordinator", "echo applied 7; echo candidate", 1), &["liveness/rejoin"]);
+    for replica in [3, 500] {
+        let script = format!("case $(hostname) in n1) echo applied {replica};; *) echo applied 7;; esac");
+        let more = format!("groups.control = {{ nodes = 2, role = 'coordinator', command = 'sh server.sh' }}{KILL}");
+        run("coordinators", &format!("set -- $(hostname); {ROLES}; {script}"), &more, 0);
+    }
     assert_has(&group("auxiliary", "echo applied 3", 0), &["not tested that the nodes of `control` rejoin"]);
 }
 

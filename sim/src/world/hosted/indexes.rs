@@ -2,7 +2,8 @@
 //!
 //! A program's observed index is 0 until it logs one, so that value alone proves nothing.
 //! - All groups inherit the log patterns, but only the replicas, or only a group of coordinators,
-//!   may run the consensus protocol. A node must log an index only if one of its peers has.
+//!   may run the consensus protocol, and each has its own log. A node is compared only with its
+//!   peers.
 //! - A server that logs an index only when it applies an entry is silent after a restart, unless it
 //!   has missed an entry or a further one follows.
 
@@ -14,14 +15,20 @@ use crate::world::Core;
 /// The indexes in a node's log, across its restarts.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Logged {
-    has_any: bool,
+    highest: u64,
+    highest_before_heal: u64,
     /// The latest, unless the node has since joined with an empty disk.
     last: Option<u64>,
 }
 
 impl Core<'_> {
     pub(super) fn note_logged_index(&mut self, node: NodeId, index: u64) {
-        self.hosted_mut().indexes[node.index()] = Logged { has_any: true, last: Some(index) };
+        let is_healed = self.healed.is_some();
+        let logged = &mut self.hosted_mut().indexes[node.index()];
+        (logged.last, logged.highest) = (Some(index), logged.highest.max(index));
+        if !is_healed {
+            logged.highest_before_heal = logged.highest;
+        }
     }
 
     pub(super) fn forget_logged_index(&mut self, node: NodeId) {
@@ -37,22 +44,32 @@ impl Core<'_> {
         self.machines[node.index()].observation.applied == 0 && self.logged(node).last != Some(0)
     }
 
+    /// Returns the logs of the group that replicates one log with this node.
+    fn peers_of(&self, node: NodeId) -> Vec<Logged> {
+        match self.kinds.iter().find(|kind| kind.duty == Duty::Up && kind.members.contains(&node)) {
+            Some(coordinators) => coordinators.members.iter().map(|peer| self.logged(*peer)).collect(),
+            None => self.replicas().into_iter().map(|peer| self.logged(peer)).collect(),
+        }
+    }
+
     /// Returns whether a silent program had applied every entry before its restart.
     fn has_nothing_to_log(&self, node: NodeId) -> bool {
-        self.is_silent(node) && self.logged(node).last.is_some_and(|last| last >= self.coverage.commits)
+        let is_complete = |last| self.peers_of(node).iter().all(|peer| peer.highest <= last);
+        self.is_silent(node) && self.logged(node).last.is_some_and(is_complete)
     }
 
-    fn must_log_index(&self, node: NodeId) -> bool {
-        let peers = match self.kinds.iter().find(|kind| kind.duty == Duty::Up && kind.members.contains(&node)) {
-            Some(coordinators) => coordinators.members.iter().copied().collect(),
-            None => self.replicas(),
-        };
-        peers.into_iter().any(|peer| self.logged(peer).has_any) && !self.has_nothing_to_log(node)
+    /// Returns how many entries a node must apply, if `commit` were committed before the heal.
+    pub(in crate::world) fn entries_owed(&self, node: NodeId, commit: u64) -> u64 {
+        if self.hosted.is_none() {
+            return commit;
+        }
+        self.peers_of(node).iter().map(|peer| peer.highest_before_heal).max().unwrap_or(0).min(commit)
     }
 
-    /// Returns whether a node has shown that it lacks some of the first `commit` entries.
+    /// Returns whether a node has shown that it lacks some of those entries.
     pub(in crate::world) fn lacks_entries(&self, node: NodeId, commit: u64) -> bool {
-        self.machines[node.index()].observation.applied < commit && (self.hosted.is_none() || self.must_log_index(node))
+        self.machines[node.index()].observation.applied < self.entries_owed(node, commit)
+            && (self.hosted.is_none() || !self.has_nothing_to_log(node))
     }
 
     /// Adds a gap to a passing run for each program that has not shown its state since a restart.

@@ -211,7 +211,7 @@ impl Core<'_> {
         if !machine.up {
             return self.with_node_names(&format!("{node} is down"));
         }
-        let applied = machine.observation.applied;
+        let (applied, commit) = (machine.observation.applied, self.entries_owed(node, commit));
         if !self.lacks_entries(node, commit) {
             return self.with_node_names(&self.describe_campaigns(node));
         }

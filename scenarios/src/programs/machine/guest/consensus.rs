@@ -16,7 +16,7 @@ use crate::programs::spec::template::CommandLine;
 const RESTART_DELAY: Span = Span::secs(1);
 
 /// A program that runs for longer than this after a crash report has survived it.
-const CRASH_REPORT_TIME: Span = Span::secs(1);
+const CRASH_REPORT_TIME: Span = Span::millis(100);
 
 impl Cluster {
     fn standing(&self, node: NodeId) -> Standing {
