@@ -26,18 +26,23 @@ pub trait CompactSort<T> {
 
 impl<T> CompactSort<T> for [T] {
     fn compact_sort_by(&mut self, mut compare: impl FnMut(&T, &T) -> Ordering) {
-        if self.len() > 1 {
-            let order = sorted_indices(self.len(), &mut |a, b| compare(&self[a], &self[b]));
+        if self.len() > 1
+            && let Some(order) = sorted_indices(self.len(), &mut |a, b| compare(&self[a], &self[b]))
+        {
             permute(order, &mut |a, b| self.swap(a, b));
         }
     }
 }
 
+/// Returns `None` if the elements are already sorted. Most short lists are, and need no allocation.
 #[inline(never)]
-fn sorted_indices(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
+fn sorted_indices(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Option<Vec<usize>> {
+    if (1..len).all(|index| compare(index, index - 1).is_ge()) {
+        return None;
+    }
     let mut order: Vec<usize> = (0..len).collect();
     order.sort_by(|&a, &b| compare(a, b));
-    order
+    Some(order)
 }
 
 /// Moves the element at `order[i]` to `i`, one cycle of the permutation at a time.

@@ -142,7 +142,7 @@ pub fn ends(args: &Args, name: &str) -> Vec<Endpoint> {
 /// Returns all links from some endpoints to others, and back if `both`. Clients do not talk to each
 /// other.
 pub fn links(from: &[Endpoint], to: &[Endpoint], both: bool) -> Vec<(Endpoint, Endpoint)> {
-    let mut links = Vec::new();
+    let mut links = Vec::with_capacity(from.len() * to.len() * if both { 2 } else { 1 });
     for &from in from {
         for &to in to {
             let clients = matches!((from, to), (Endpoint::Client(_), Endpoint::Client(_)));

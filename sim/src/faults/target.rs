@@ -214,14 +214,18 @@ impl Target {
 
     /// Returns the endpoints that this matches, if they are known without a running cluster.
     pub fn named(&self) -> Option<Vec<Endpoint>> {
+        let mut endpoints = Vec::with_capacity(if let Target::Each(targets) = self { targets.len() } else { 1 });
+        self.collect_named(&mut endpoints).map(|()| endpoints)
+    }
+
+    fn collect_named(&self, endpoints: &mut Vec<Endpoint>) -> Option<()> {
         match self {
-            Target::Node(node) => Some(vec![Endpoint::Node(*node)]),
-            Target::Client(client) => Some(vec![Endpoint::Client(*client)]),
-            Target::Each(targets) => {
-                Some(targets.iter().map(Target::named).collect::<Option<Vec<_>>>()?.into_iter().flatten().collect())
-            }
-            _ => None,
+            Target::Node(node) => endpoints.push(Endpoint::Node(*node)),
+            Target::Client(client) => endpoints.push(Endpoint::Client(*client)),
+            Target::Each(targets) => targets.iter().try_for_each(|target| target.collect_named(endpoints))?,
+            _ => return None,
         }
+        Some(())
     }
 
     /// Returns whether clients occur anywhere in this.
@@ -371,6 +375,14 @@ mod tests {
             assert_eq!(text.parse::<Target>().expect("a target").to_string(), text);
         }
         assert_eq!(" not( n2 , leader ) ".parse::<Target>().expect("a target").to_string(), "not(n2,leader)");
+    }
+
+    #[test]
+    fn a_list_has_named_endpoints_only_if_all_its_targets_are_names() {
+        let (node, client) = (NodeId::at(1), ClientId::at(0));
+        let list = |last| Target::Each(vec![Target::Client(client), Target::Each(vec![last])]);
+        assert_eq!(list(Target::Node(node)).named(), Some(vec![Endpoint::Client(client), Endpoint::Node(node)]));
+        assert_eq!(list(Target::Leader).named(), None);
     }
 
     #[test]

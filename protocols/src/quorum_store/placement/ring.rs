@@ -6,7 +6,6 @@
 //! spread over many others (DeCandia et al., "Dynamo", 2007, §4.2).
 
 use shaketable_sim::id::NodeId;
-use shaketable_sim::sort::CompactSort;
 
 use super::{Member, Placement, Point, hash, spread};
 
@@ -29,8 +28,10 @@ impl Ring {
         };
         let mut tokens: Vec<(u64, usize)> = members.iter().enumerate().flat_map(token).collect();
         // Equal tokens are ordered by their nodes, so the ring does not depend on the order of
-        // `members`.
-        tokens.compact_sort_by_key(|&(token, place)| (token, members[place].node));
+        // `members`. Each restart builds a ring, so `CompactSort` would be too slow.
+        tokens.sort_unstable_by(|a, b| {
+            a.0.cmp(&b.0).then_with(|| (members[a.1].node, a.1).cmp(&(members[b.1].node, b.1)))
+        });
         Ring { members: members.to_vec(), tokens }
     }
 
