@@ -20,7 +20,8 @@ log.leader = '^leader (?<epoch>\d+)'
 
 const SERVER: &str = "[ $1 = n1 ] && echo leader 1
 [ -e /data/state ] || { seq 2000 >/data/state; sync; }
-[ -n \"$UNCHECKED\" ] || seq 2000 | cmp -s - /data/state || exit 1
+seq 2000 | cmp -s - /data/state || eval \"${IF_DAMAGED:-exit 1}\"
+echo ready
 exec sleep 9999";
 
 const CLIENTS: &str = r#"
@@ -59,11 +60,25 @@ fn a_node_that_need_not_recover_is_not_listed() {
     }
 }
 
+/// Runs a scenario in which n3 restarts with damaged data after `downtime`, or at the heal.
+fn run_damaged(name: &str, hosts: &str, settings: &str, downtime: &str) {
+    let rot = fault("rot = { node = 'n3', at = '1s' }");
+    let crash = fault(&format!("crash = {{ node = 'n3', at = '1200ms', for = '{downtime}' }}"));
+    for clients in [CLIENTS, ""] {
+        run(name, hosts, &format!("{settings}\n{clients}{rot}{crash}"), 0);
+    }
+}
+
 #[test]
 fn a_node_that_runs_with_damaged_data_is_listed() {
-    let rot = fault("rot = { node = 'n3', at = '1s' }");
-    let crash = fault("crash = { node = 'n3', at = '1200ms', for = '100ms' }");
-    run("damaged", "n1,n2,n3", &format!("env.UNCHECKED = 'yes'\n{rot}{crash}"), 0);
+    run_damaged("damaged", "n1,n2,n3", "env.IF_DAMAGED = ':'", "100ms");
+    run_damaged("damaged", "n1,n2,n3", "env.IF_DAMAGED = ':'\nlog.ready = '^ready'", "1min");
+}
+
+#[test]
+fn a_node_that_refuses_damaged_data_slowly_is_not_listed() {
+    run_damaged("refusing", "n1,n2", "env.IF_DAMAGED = 'sleep 6; exit 1'", "100ms");
+    run_damaged("refusing", "n1,n2", "env.IF_DAMAGED = 'exec sleep 9999'\nlog.ready = '^ready'", "100ms");
 }
 
 #[test]

@@ -93,3 +93,71 @@ fn the_checks_of_a_consensus_group_count_as_evidence() {
     let report = run("evidence", &script, KILL, 0);
     assert_has(&report, &["the consensus group's logs were checked", "not tested liveness/service: the scenario"]);
 }
+
+#[test]
+fn coordinators_that_are_declared_one_by_one_share_a_log() {
+    let alone = |name| format!("groups.{name} = {{ nodes = 1, role = 'coordinator', command = 'sh server.sh' }}\n");
+    let groups = alone("a") + &alone("b") + KILL;
+    let script = |third| format!("case $(hostname) in n2) echo leader 1; echo applied 7;; n3) {third};; esac");
+    run("alone", &script("echo applied 7"), &groups, 0);
+    assert_has(&run("alone", &script("echo applied 3"), &groups, 1), &["liveness/catch-up"]);
+    assert_has(&run("alone", &script("echo leader 1"), &groups, 1), &["invariant/election-safety"]);
+}
+
+#[test]
+fn each_log_has_its_own_leaders_and_figures() {
+    let group = "groups.control = { nodes = 2, role = 'coordinator', command = 'sh server.sh' }";
+    for (replica, coordinators) in [(500, 7), (7, 500)] {
+        let script = format!(
+            "case $(hostname) in n1) echo leader 1; echo applied {replica}; exec sleep 9999;; n2) echo leader 1;; esac
+             echo applied {coordinators}"
+        );
+        let project = Project(folder("consensus-members-two-logs"));
+        file(&project.0, "server.sh", &format!("{script}\nexec sleep 9999"));
+        file(&project.0, "s.toml", &format!("{GROUP}{group}{KILL}"));
+        let table = project.expect(&["run", "s.toml", "--columns", "lag,catch-up"], 0);
+        let row = Vec::from_iter(table.lines().nth(1).expect("a row").split_whitespace());
+        assert!(
+            matches!(row[..], [.., "0", catch_up, "pass"] if catch_up == "0s" || catch_up.ends_with("us")),
+            "{table}"
+        );
+    }
+}
+
+#[test]
+fn a_removed_node_has_no_gap_about_its_index() {
+    let removal = "membership = { add = 'true', remove = 'true' }\n\
+                   [[fault]]\nreconfigure = { node = 'n1', members = 'not(n3)', at = '2s' }";
+    let report = run("removed", &format!("{ROLES}; echo applied 7"), removal, 0);
+    assert!(!report.contains("n3 catches up"), "{report}");
+}
+
+const BOUND: &str = "\n[heal]\nat = '3s'\nwithin = '10s'";
+
+#[test]
+fn a_new_election_does_not_excuse_repeated_campaigns() {
+    let script = "echo applied 7; case $1 in
+        n1) echo leader 1; sleep 9; echo follower; echo leader 2;;
+        n3) while :; do echo candidate; sleep 0.9; echo follower; sleep 0.1; done;; esac";
+    assert_has(&run("reelected", script, &format!("{KILL}{BOUND}"), 1), &["liveness/rejoin", "n3 has campaigned"]);
+}
+
+#[test]
+fn campaigns_against_an_unusable_leader_are_correct() {
+    let script = "echo applied 7; [ $1 = n1 ] && echo leader 1 && exec sleep 9999
+        while :; do echo candidate; sleep 0.4; echo follower; sleep 0.2; done";
+    for fault in ["isolate", "pause"] {
+        let permanent = format!("[[fault]]\n{fault} = {{ node = 'n1', at = '2500ms', permanent = true }}");
+        run("stale", script, &format!("{permanent}{KILL}{BOUND}"), 0);
+    }
+}
+
+#[test]
+fn a_pause_at_the_end_of_the_bound_is_a_violation_only_if_a_campaign_follows() {
+    let campaigns = "sleep 1.1; echo candidate; sleep 0.3; echo follower; sleep 1; echo candidate; sleep 7.6";
+    let script = |then| {
+        format!("echo applied 7; {ROLES}; [ -e /data/old ] && {{ {campaigns}; echo follower; {then}; }}; : >/data/old")
+    };
+    run("pause", &script(":"), &format!("{KILL}{BOUND}"), 0);
+    assert_has(&run("pause", &script("sleep 1.5; echo candidate"), &format!("{KILL}{BOUND}"), 1), &["liveness/rejoin"]);
+}

@@ -1,6 +1,7 @@
 //! Checks the roles and epochs that nodes report, whether they are Rust code or programs.
 
 use super::Core;
+use super::machine::Machine;
 use super::nodes::Nodes;
 use crate::check::invariant::NodeEvent;
 use crate::check::leaders::ELECTION_SAFETY;
@@ -12,10 +13,13 @@ use crate::time::{Instant, Span};
 
 const COARSE_EPOCHS: &str = "the log has higher terms than `Replica::observe` reports; report those terms as epochs";
 
-/// The campaigns that a node has given up under one leader, without applying an entry.
+/// The campaigns of a node while its log had a working leader, since the heal and since it last
+/// applied an entry. Without such a leader, every correct node may campaign repeatedly.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Campaigns {
+    /// The length of those that have ended.
     total: Span,
+    open_since: Option<Instant>,
     last_end: Option<Instant>,
     /// The longest time after which it has campaigned again.
     longest_pause: Span,
@@ -41,7 +45,10 @@ impl Core<'_> {
 
     pub(super) fn check_election(&mut self, node: NodeId, epoch: u64, enforcement: Enforcement) {
         let election = NodeEvent::of(node, self.present());
-        let Err(mut violation) = self.leaders.elect(election, epoch, self.traits.epoch_name) else { return };
+        let log = self.log_of(node);
+        let Err(mut violation) = self.leaders.get_or_default(log).elect(election, epoch, self.traits.epoch_name) else {
+            return;
+        };
         match enforcement {
             Enforcement::Enforced if self.plan.check.enables(ELECTION_SAFETY.name) => {
                 violation.story = self.with_node_names(&violation.story);
@@ -55,48 +62,65 @@ impl Core<'_> {
         }
     }
 
-    /// Takes a change of a node's role.
-    pub(super) fn note_campaign(&mut self, node: NodeId, before: Role, after: Role) {
-        let Some(healed_at) = self.healed.as_ref().map(|healed| healed.at) else { return };
-        let mut campaigns = self.campaigns(node);
-        if before == Role::Candidate {
-            let start = self.machines[node.index()].candidate_since.max(healed_at).max(self.elected);
-            (campaigns.total, campaigns.last_end) = (campaigns.total + self.now.since(start), Some(self.now));
-        } else if let (Role::Candidate, Some(end)) = (after, campaigns.last_end) {
-            campaigns.longest_pause = campaigns.longest_pause.max(self.now.since(end));
+    /// Must follow the heal, and each later change of a role, an epoch or the active faults.
+    pub(super) fn note_campaigns(&mut self) {
+        if self.healed.is_none() || self.traits.consensus.rejoin == Enforcement::Ignored {
+            return;
         }
-        self.machines[node.index()].campaigns = campaigns;
+        for node in NodeId::all(self.plan.nodes) {
+            let is_open = self.is_candidate(node) && self.log_peers(node).any(|peer| self.can_lead(peer));
+            let mut campaigns = self.campaigns(node);
+            match (campaigns.open_since, is_open) {
+                (Some(start), false) => {
+                    campaigns.total = campaigns.total + self.now.since(start);
+                    (campaigns.open_since, campaigns.last_end) = (None, Some(self.now));
+                }
+                (None, true) => {
+                    let pause = campaigns.last_end.map_or(Span::ZERO, |end| self.now.since(end));
+                    (campaigns.open_since, campaigns.longest_pause) =
+                        (Some(self.now), campaigns.longest_pause.max(pause));
+                }
+                _ => {}
+            }
+            self.machines[node.index()].campaigns = campaigns;
+        }
     }
 
-    /// A node that has applied an entry since its last campaign had rejoined. Without a lasting
-    /// leader, every correct node may campaign repeatedly.
-    fn campaigns(&self, node: NodeId) -> Campaigns {
-        let machine = &self.machines[node.index()];
-        let has_leader = || self.machines.iter().any(|other| other.observation.role == Role::Leader);
-        let is_current = machine.campaigns.last_end > Some(machine.advanced.max(self.elected)) && has_leader();
-        if is_current { machine.campaigns } else { Campaigns::default() }
-    }
-
-    /// Returns whether a node is a candidate, or in a pause like those between its campaigns.
-    fn is_campaigning(&self, node: NodeId) -> bool {
-        let Campaigns { last_end, longest_pause, .. } = self.campaigns(node);
+    fn is_candidate(&self, node: NodeId) -> bool {
         self.machines[node.index()].observation.role == Role::Candidate
-            || last_end.is_some_and(|end| longest_pause > Span::ZERO && self.now <= end + longest_pause.times(2))
+    }
+
+    /// A node that has applied an entry since its last campaign had rejoined.
+    fn campaigns(&self, node: NodeId) -> Campaigns {
+        let Machine { campaigns, advanced, .. } = self.machines[node.index()];
+        if campaigns.last_end > Some(advanced) {
+            campaigns
+        } else {
+            Campaigns { open_since: campaigns.open_since, ..Campaigns::default() }
+        }
+    }
+
+    /// Returns when the next campaign is overdue, if a node is in a pause like those between its
+    /// earlier ones.
+    pub(super) fn end_of_pause(&self, node: NodeId) -> Option<Instant> {
+        let Campaigns { last_end, longest_pause, .. } = self.campaigns(node);
+        last_end.map(|end| end + longest_pause.times(2)).filter(|&end| self.now < end && !self.is_candidate(node))
     }
 
     /// Returns whether a node still campaigns, and has been a candidate for at least half of the
     /// time since the heal. A correct node may start an election at any time, but ends it.
     fn keeps_campaigning(&self, node: NodeId, healed_at: Instant) -> bool {
-        let machine = &self.machines[node.index()];
-        let is_candidate = machine.observation.role == Role::Candidate;
-        let present = if is_candidate { self.now.since(machine.candidate_since.max(healed_at)) } else { Span::ZERO };
+        let elapsed = |start: Option<Instant>| start.map_or(Span::ZERO, |start| self.now.since(start.max(healed_at)));
+        let present = elapsed(self.is_candidate(node).then_some(self.machines[node.index()].candidate_since));
+        let Campaigns { total, open_since, .. } = self.campaigns(node);
         let half = Span::nanos(self.now.since(healed_at).as_nanos() / 2);
-        self.is_campaigning(node) && self.campaigns(node).total + present >= half
+        (self.is_candidate(node) || self.end_of_pause(node).is_some())
+            && present.max(total + elapsed(open_since)) >= half
     }
 
     /// Returns whether the recovery must wait for a member to end its campaigns.
     pub(super) fn awaits_rejoin(&self, node: NodeId, healed_at: Instant) -> bool {
-        let is_candidate = self.machines[node.index()].observation.role == Role::Candidate;
+        let is_candidate = self.is_candidate(node);
         self.traits.consensus.rejoin == Enforcement::Enforced
             && ((is_candidate && self.now < healed_at + self.recovery.bound) || self.keeps_campaigning(node, healed_at))
     }

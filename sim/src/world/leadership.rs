@@ -12,6 +12,7 @@ impl Core<'_> {
     pub(super) fn update_leadership(&mut self) {
         let has_leader = NodeId::all(self.plan.nodes).any(|node| self.can_lead(node));
         self.waits.failovers.update(has_leader, self.now);
+        self.note_campaigns();
         self.measure_returns();
     }
 
@@ -54,7 +55,7 @@ impl Core<'_> {
     }
 
     /// A paused, isolated or superseded node may still claim the role, but has to be replaced.
-    fn can_lead(&self, node: NodeId) -> bool {
+    pub(super) fn can_lead(&self, node: NodeId) -> bool {
         let leader = &self.machines[node.index()];
         leader.observation.role == Role::Leader
             && !leader.is_paused()
@@ -65,7 +66,8 @@ impl Core<'_> {
     /// epoch than this.
     pub(super) fn reaches_majority(&self, node: NodeId, epoch: u64) -> bool {
         let (mut voters, mut followers) = (0, 0);
-        for (other, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
+        for other in self.log_peers(node) {
+            let machine = &self.machines[other.index()];
             let role = if machine.up { machine.observation.role } else { machine.last_role };
             if matches!(role, Role::Leader | Role::Candidate | Role::Follower) && !machine.is_removed {
                 let is_linked =

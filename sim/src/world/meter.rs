@@ -53,7 +53,8 @@ impl Core<'_> {
         for (node, member) in NodeId::all(self.plan.nodes).zip(&mut meter.members) {
             let is_present = self.can_follow(node, member.is_invited);
             if std::mem::replace(&mut member.is_present, is_present) != is_present {
-                member.backlog = (is_present && self.coverage.commits > 0).then_some((self.now, self.coverage.commits));
+                let commits = self.commits_in_log_of(node);
+                member.backlog = (is_present && commits > 0).then_some((self.now, commits));
             }
         }
         self.meter = Some(meter);
@@ -108,7 +109,7 @@ impl Core<'_> {
         let states = members.map(|node| (node, &self.machines[node.index()]));
         let running = states.filter(|(_, machine)| machine.up && machine.observation.role != Role::Peer);
         running
-            .map(|(node, machine)| (node, self.coverage.commits.saturating_sub(machine.observation.applied)))
+            .map(|(node, machine)| (node, self.commits_in_log_of(node).saturating_sub(machine.observation.applied)))
             .collect()
     }
 

@@ -16,7 +16,38 @@ pub(super) enum After {
     Ended,
 }
 
+/// The last boot of a node.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Start {
+    at: Instant,
+    has_logged_ready: bool,
+}
+
 impl Core<'_> {
+    pub(in crate::world) fn note_start(&mut self, node: NodeId) {
+        let is_first = self.machines[node.index()].incarnation == 1;
+        let has_logged_ready = is_first && self.hosting().is_some_and(|hosting| hosting.starts_ready);
+        let start = Start { at: self.now, has_logged_ready };
+        self.hosted.iter_mut().filter_map(|hosted| hosted.starts.get_mut(node.index())).for_each(|last| *last = start);
+    }
+
+    pub(in crate::world) fn note_readiness(&mut self, node: NodeId, milestone: &str) {
+        let hosted = self.hosted_mut();
+        if let Some(start) = hosted.starts.get_mut(node.index()) {
+            start.has_logged_ready |= hosted.settings.ready == Some(milestone);
+        }
+    }
+
+    pub(in crate::world) fn running_since(&self, node: NodeId) -> Option<Instant> {
+        self.hosted.as_ref().filter(|_| self.machines[node.index()].up).map(|hosted| hosted.starts[node.index()].at)
+    }
+
+    /// Returns whether a node runs, and has logged `ready` if the scenario has that pattern.
+    pub(in crate::world) fn has_become_ready(&self, node: NodeId) -> bool {
+        let hosted = self.hosted.as_ref().filter(|_| self.machines[node.index()].up);
+        hosted.is_some_and(|hosted| hosted.settings.ready.is_none() || hosted.starts[node.index()].has_logged_ready)
+    }
+
     /// Returns why the run must continue for the command, if it must.
     pub(super) fn unfinished_after(&self) -> Option<Unfinished> {
         let (hosted, _) = self.hosted.as_ref().zip(self.healed.as_ref())?;
@@ -35,6 +66,7 @@ impl Core<'_> {
         let Some(within) = self.hosting().and_then(|hosting| hosting.after_within) else { return };
         let state = self.hosted_mut().after;
         let (after, control) = match state {
+            After::NotStarted if self.awaits_verification(self.end) => return,
             After::NotStarted => (After::Running(self.end), Control::RunAfter),
             After::Running(since) if since + within <= self.end => (After::Expired, Control::Expire(ClientId::at(0))),
             _ => return,

@@ -12,7 +12,7 @@ use crate::world::{Core, Event};
 /// same events. An idle schedule skips its steps.
 const TICK: Span = Span::millis(10);
 
-/// The interval at which the schedule looks whether a membership change has ended.
+/// The interval at which the schedule looks whether the final checks can start.
 const CHANGE_POLL: Span = Span::millis(100);
 
 #[derive(Clone)]
@@ -128,7 +128,8 @@ impl Core<'_> {
     /// Returns until when no further step is needed.
     fn step_test_commands(&mut self) -> Instant {
         // The final checks need the resulting members. The rule of recovery bounds this wait.
-        if self.may_demand_change() && !self.changing_members().is_empty() {
+        let is_changing = self.may_demand_change() && !self.changing_members().is_empty();
+        if is_changing || self.awaits_verification(self.now) {
             self.test_commands_mut().held_until = self.now + CHANGE_POLL;
             return self.now + CHANGE_POLL;
         }

@@ -1,15 +1,11 @@
 //! Decides from the applied indexes that programs log whether one of them lags.
 //!
 //! A program's observed index is 0 until it logs one, so that value alone proves nothing.
-//! - All groups inherit the log patterns, but only the replicas, or only a group of coordinators,
-//!   may run the consensus protocol, and each has its own log. A node is compared only with its
-//!   peers.
-//! - A server that logs an index only when it applies an entry is silent after a restart, unless it
-//!   has missed an entry or a further one follows.
+//! A server that logs an index only when it applies an entry is silent after a restart, unless it
+//! has missed an entry or a further one follows.
 
 use crate::evidence::{Remark, RemarkClass};
 use crate::id::NodeId;
-use crate::protocol::Duty;
 use crate::world::Core;
 
 /// The indexes in a node's log, across its restarts.
@@ -44,17 +40,21 @@ impl Core<'_> {
         self.machines[node.index()].observation.applied == 0 && self.logged(node).last != Some(0)
     }
 
-    /// Returns the logs of the group that replicates one log with this node.
-    fn peers_of(&self, node: NodeId) -> Vec<Logged> {
-        match self.kinds.iter().find(|kind| kind.duty == Duty::Up && kind.members.contains(&node)) {
-            Some(coordinators) => coordinators.members.iter().map(|peer| self.logged(*peer)).collect(),
-            None => self.replicas().into_iter().map(|peer| self.logged(peer)).collect(),
+    fn peers_of(&self, node: NodeId) -> impl Iterator<Item = Logged> {
+        self.log_peers(node).map(|peer| self.logged(peer))
+    }
+
+    /// Returns the number of committed entries in a node's log.
+    pub(in crate::world) fn commits_in_log_of(&self, node: NodeId) -> u64 {
+        if self.hosted.is_none() {
+            return self.coverage.commits;
         }
+        self.peers_of(node).map(|peer| peer.highest).max().unwrap_or(0)
     }
 
     /// Returns whether a silent program had applied every entry before its restart.
     fn has_nothing_to_log(&self, node: NodeId) -> bool {
-        let is_complete = |last| self.peers_of(node).iter().all(|peer| peer.highest <= last);
+        let is_complete = |last| self.peers_of(node).all(|peer| peer.highest <= last);
         self.is_silent(node) && self.logged(node).last.is_some_and(is_complete)
     }
 
@@ -63,7 +63,7 @@ impl Core<'_> {
         if self.hosted.is_none() {
             return commit;
         }
-        self.peers_of(node).iter().map(|peer| peer.highest_before_heal).max().unwrap_or(0).min(commit)
+        self.peers_of(node).map(|peer| peer.highest_before_heal).max().unwrap_or(0).min(commit)
     }
 
     /// Returns whether a node has shown that it lacks some of those entries.
@@ -75,7 +75,8 @@ impl Core<'_> {
     /// Adds a gap to a passing run for each program that has not shown its state since a restart.
     pub(in crate::world) fn note_silent_programs(&mut self) {
         let recovered = self.healed.iter().filter(|_| self.hosted.is_some()).flat_map(|healed| &healed.recovered);
-        let has_fallen_silent = |&node: &NodeId| self.is_silent(node) && self.logged(node).last.is_some();
+        let has_fallen_silent =
+            |&node: &NodeId| self.machines[node.index()].up && self.is_silent(node) && self.logged(node).last.is_some();
         for node in Vec::from_iter(recovered.copied().filter(has_fallen_silent)) {
             let reason = format!("that {node} catches up, because it has logged no applied index since its restart");
             let remedy = "a server must also log its index at start-up";

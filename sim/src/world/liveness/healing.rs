@@ -48,6 +48,8 @@ pub(in crate::world) struct Healed {
     pub(in crate::world) recovered: BTreeSet<NodeId>,
     /// The nodes and clients that some check of the recovery has omitted.
     pub(super) exempt: Set<Endpoint>,
+    /// The nodes that were between two campaigns at their deadline, which was therefore postponed.
+    pub(super) postponed: Set<NodeId>,
     /// Whether an invariant that is checked after the heal has failed.
     pub(in crate::world) invariant_failed: bool,
     /// Whether permanent cuts left the leader without the other nodes that the service needs.
@@ -98,10 +100,12 @@ impl Core<'_> {
             commit: commit.unwrap_or(0),
             recovered: BTreeSet::new(),
             exempt: Set::new(),
+            postponed: Set::new(),
             invariant_failed: false,
             service_blocked: false,
         });
         self.start_rule();
+        self.note_campaigns();
         NodeId::all(self.plan.nodes).for_each(|node| self.announce_heal(node));
         self.start_read_back();
     }

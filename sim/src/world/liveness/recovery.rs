@@ -86,11 +86,27 @@ impl Core<'_> {
             return;
         }
         self.release_waits();
+        while let Some(Party::Node(node)) = self.overdue()
+            && self.await_next_campaign(node)
+        {}
         let Some(party) = self.overdue() else { return };
         if self.require_quorum() {
             self.blame(party);
         }
         (self.recovery.missed, self.recovery.rule) = (self.verdict.take(), None);
+    }
+
+    /// Postpones the deadline of a node that may have ended its last campaign, once. Only a further
+    /// campaign shows that it has not rejoined. Returns whether it has done so.
+    fn await_next_campaign(&mut self, node: NodeId) -> bool {
+        let is_current = self.healed.as_ref().is_some_and(|healed| !self.is_behind(node, healed.commit));
+        let Some(end) = self.end_of_pause(node).filter(|_| is_current) else { return false };
+        let (Some(healed), Some(rule)) = (&mut self.healed, &mut self.recovery.rule) else { return false };
+        let is_first = healed.postponed.insert(node);
+        if is_first {
+            rule.advance(Party::Node(node), self.now.min(end - self.recovery.bound));
+        }
+        is_first
     }
 
     /// Ends the waits that are over or exempt. Returns the nodes that must recover.
