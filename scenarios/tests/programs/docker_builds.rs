@@ -153,14 +153,26 @@ fn every_command_warns_of_an_old_image() {
 }
 
 #[test]
-fn an_archive_does_not_hide_a_newer_image_silently() {
+fn the_newer_of_an_archive_and_an_engine_s_image_is_used() {
     let host = Host::copying_all("archive");
-    host.shell("echo images >.dockerignore");
+    host.shell("printf 'images\\nshaketable-out' >.dockerignore");
     host.expect(BUILD, 0);
-    host.shell("mkdir images; ../engine/docker save $(cat ../engine/images/app-web/id) >images/app-web.tar");
-    assert!(!host.expect(BOOT, 0).contains("app-web"));
-    host.shell("touch new; ../engine/docker build --tag app-web -- .");
-    assert_has(&host.expect(BOOT, 0), &["images/app-web.tar hides a newer image `app-web`"]);
+    let save = "mkdir -p images; ../engine/docker save $(cat ../engine/images/app-web/id) >images/app-web.tar";
+    host.shell(&format!("{save}; cp images/app-web.tar ../old.tar"));
+    assert!(!host.expect("run . --seed=0", 1).contains("app-web`"));
+    host.shell("touch current; ../engine/docker build --tag app-web -- .");
+    // Shaketable need not know how the image is built.
+    host.shell("echo 'services: {web: {image: app-web}}' >plain.yaml");
+    for input in [".", "plain.yaml"] {
+        assert_has(&host.expect(&format!("run {input} --seed=0"), 0), &["because images/app-web.tar is older"]);
+    }
+
+    host.shell(&format!("{save}; rm current plain.yaml; ../engine/docker build --tag app-web -- ."));
+    assert!(!host.expect("run . --seed=0", 0).contains("is older"));
+    host.shell("tar -xOf images/app-web.tar config.json | grep -o '\"1970[^\"]*\"' >../engine/images/app-web/created");
+    assert_has(&host.expect(BOOT, 2), &["different images named `app-web`, and neither is newer"]);
+
+    host.shell("cp ../old.tar images/app-web.tar");
     host.shell("echo edited >lax");
     assert_has(&host.expect(BOOT, 0), &["`app-web` is older than lax; rebuild it, and replace", "app-web.tar"]);
 }

@@ -20,8 +20,8 @@ const VARIABLE: &str = "SHAKETABLE_ENGINE";
 #[derive(Debug)]
 pub struct Engine {
     words: Vec<String>,
-    /// Announces a slow step.
-    note: fn(&str),
+    /// Announces a slow step, or a choice.
+    pub(super) note: fn(&str),
 }
 
 /// The inputs of a `build` command.

@@ -1,8 +1,12 @@
 //! Finds an image by its path or its name.
 
-use std::collections::BTreeSet;
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::{env, fs};
+use std::sync::{Mutex, PoisonError};
+use std::{env, fs, slice};
+
+use chrono::DateTime;
 
 use super::catalog::{self, DOCKER_MANIFEST, Listing, OCI_INDEX};
 use super::reference::{self, Reference};
@@ -22,7 +26,7 @@ struct Candidate {
 }
 
 /// Returns the unpacked image. `image` is either `PATH[:NAME]`, relative to `base`, or the name of
-/// an image in the directory `images` or else in an engine.
+/// an image in the directory `images` or in an engine. If both have it, the newer one is used.
 ///
 /// # Errors
 /// If the image is missing, ambiguous, damaged or past a limit, or the cache is not writable.
@@ -38,7 +42,10 @@ pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache, engines: &[E
     select_platform(&mut found, image)?;
     let first = &found[0];
     match found.iter().find(|other| other.identity() != first.identity()) {
-        None => first.unpack(cache).at(shown(&first.path)),
+        None => {
+            let newer = if is_path { None } else { newer_in_engine(image, first, cache, engines)? };
+            newer.map_or_else(|| first.unpack(cache).at(shown(&first.path)), Ok)
+        }
         Some(_) if is_path && name.is_none() => {
             Err(Error::new(format!("{} has several images: {}", shown(&path), names(found.iter().cloned())))
                 .help(format!("write `{image}:NAME`")))
@@ -49,6 +56,43 @@ pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache, engines: &[E
                 .help("write the path of one instead of the name"))
         }
     }
+}
+
+/// Returns the engine's image with this name, if it is newer than the saved one.
+fn newer_in_engine(name: &str, saved: &Candidate, cache: &Cache, engines: &[Engine]) -> Result<Option<Image>, Error> {
+    // A command keeps its images if the user rebuilds meanwhile.
+    static DECIDED: Mutex<BTreeMap<(PathBuf, String), Option<Image>>> = Mutex::new(BTreeMap::new());
+    let (mut decided, key) =
+        (DECIDED.lock().unwrap_or_else(PoisonError::into_inner), (saved.path.clone(), name.into()));
+    if !decided.contains_key(&key) {
+        let found = engines.iter().find_map(|engine| Some((engine, engine.id(name).ok()?)));
+        let other = found.filter(|(_, id)| Reference::parse(name).digest.is_none() && !saved.has_id(id));
+        let newer = other.map_or(Ok(None), |(engine, _)| compare(name, saved, engine, cache))?;
+        decided.insert(key.clone(), newer);
+    }
+    Ok(decided[&key].clone())
+}
+
+/// Returns the engine's image if it is newer. Reproducible builds and root directories have no
+/// useful date, so they must be equal.
+fn compare(name: &str, saved: &Candidate, engine: &Engine, cache: &Cache) -> Result<Option<Image>, Error> {
+    let own = saved.listing.as_ref().and_then(|listing| listing.config.created.clone());
+    let [own, other] = [own, engine.created(name)].map(|date| DateTime::parse_from_rfc3339(&date?).ok());
+    let order = other.zip(own).map(|(other, own)| other.cmp(&own));
+    if order == Some(Ordering::Less) {
+        return Ok(None);
+    }
+    let (image, path) = (engine::load(name, slice::from_ref(engine), cache, &mut Vec::new())?, shown(&saved.path));
+    // An engine's id need not be the digest of the configuration.
+    let Some(image) = image.filter(|image| !saved.has_id(&image.digest)) else { return Ok(None) };
+    if order != Some(Ordering::Greater) {
+        let message = format!("{path} and `{engine}` have different images named `{name}`, and neither is newer");
+        return Err(
+            Error::new(message).help("remove one, write the path instead of the name, or set SHAKETABLE_ENGINE=none")
+        );
+    }
+    (engine.note)(&format!("using `{name}` from `{engine}`, because {path} is older"));
+    Ok(Some(image))
 }
 
 /// Describes a missing image. An engine that does not respond may have it, so that error leads.
@@ -93,7 +137,7 @@ fn as_path<'a>(image: &'a str, base: &Path) -> (PathBuf, Option<&'a str>, bool) 
     (path, name, is_path)
 }
 
-/// Returns the file or directory that [`load`] would read instead of asking an engine.
+/// Returns the file or directory that [`load`] reads, unless an engine has a newer image.
 ///
 /// # Errors
 /// If the name is invalid, or an archive that may have the image is unreadable.
@@ -242,6 +286,11 @@ fn select_platform(found: &mut Vec<Candidate>, image: &str) -> Result<(), Error>
 impl Candidate {
     fn identity(&self) -> Result<&str, &Path> {
         self.listing.as_ref().map(|listing| listing.digest.as_str()).ok_or(&self.path)
+    }
+
+    fn has_id(&self, id: &str) -> bool {
+        let is_it = |digest: &String| digest.trim_start_matches("sha256:") == id.trim_start_matches("sha256:");
+        self.listing.iter().any(|listing| is_it(&listing.digest) || listing.manifests.iter().any(is_it))
     }
 
     fn is_named(&self, wanted: Reference<'_>) -> bool {

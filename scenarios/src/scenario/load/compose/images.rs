@@ -150,9 +150,7 @@ impl Stores {
         }
         let own = || saved.as_ref().map_or_else(|| self.created(name), |image| time(image.config.created.as_ref()?));
         let is_newer = |other: &str| self.created(other).is_some_and(|other| own().is_some_and(|own| other > own));
-        if let Some(path) = archive.filter(|_| is_newer(name)) {
-            warn(&format!("{} hides a newer image `{name}` of the engine; replace or remove it", path.display()));
-        } else if let Some(other) = build.other_name.as_ref().filter(|other| is_newer(other)) {
+        if let Some(other) = build.other_name.as_ref().filter(|other| is_newer(other)) {
             warn(&format!("the image `{name}` is older than `{other}`; {}", other_name_help(other)));
         }
         Ok(freshness.unwrap_or(Freshness::Unknown))
