@@ -56,6 +56,7 @@ class Step:
     def environment(self, checkout: Path) -> dict[str, str]:
         # With `CI`, the tests of programs fail on a host that cannot run them.
         common = os.environ | {"CI": "true", "NOT_TESTED": str(self.omissions(checkout)), "SHAKETABLE_TEST_WERROR": "1"}
+        common["SHAKETABLE_PAYLOADS"] = "1"  # The examples of the manual show them.
         if self.as_user:
             return common
         return common | BUILD_SETTINGS | {"SHAKETABLE_TESTED": str(checkout / BINARY)}

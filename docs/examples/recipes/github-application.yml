@@ -12,7 +12,6 @@ permissions:
 env:
   SCENARIO: "" # A scenario or a Compose file, such as `app.toml`.
   SUITE: "" # An existing test suite, such as `pytest tests/integration`. Install its dependencies first.
-  SHAKETABLE_NO_PAYLOADS: "1" # Pages and reports become artifacts, and payloads may have credentials.
   WHEEL: ${{ vars.SHAKETABLE_WHEEL }}
 jobs:
   test:

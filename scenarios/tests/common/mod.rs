@@ -26,6 +26,7 @@ pub(crate) fn command_as_typed(args: &[&str]) -> Command {
     command.env("SHAKETABLE_CACHE", concat!(env!("CARGO_TARGET_TMPDIR"), "/image-cache"));
     // A test may use only a container engine that it has set up.
     command.env("SHAKETABLE_ENGINE", "none");
+    command.env_remove("CI").env_remove("SHAKETABLE_PAYLOADS");
     command
 }
 

@@ -54,7 +54,7 @@ fn report(project: &Project, scenario: &str, code: i32) -> String {
 }
 
 /// Returns the data of a page, which it stores in compressed parts.
-fn page_data(path: &Path) -> String {
+pub(super) fn page_data(path: &Path) -> String {
     let page = fs::read_to_string(path).expect("the page is written");
     let data = page.split_once("id=\"data\">").and_then(|(_, rest)| rest.split('<').next()).expect("it has data");
     let mut bytes = Vec::new();
@@ -110,6 +110,26 @@ fn no_output_has_a_payload_if_payloads_are_omitted() {
     assert_eq!(has_payload("--no-payloads"), [false; 4]);
     let refused = project.expect(&["inspect", "s.toml", "--seed=0", "--pcap=all.pcap", "--no-payloads"], 2);
     assert_has(&refused, &["conflict with `--no-payloads`"]);
+}
+
+#[test]
+fn ci_omits_payloads_unless_they_are_requested() {
+    let project = Project::new("suite", "ci-payloads");
+    let hunted = hunt(&project, &library("resends"), "--from=0 --runs=50 --fail-fast", 1);
+    let case = case_of(&hunted["found"][0]);
+    let has_payload = |ci: &str, line: &str| {
+        let mut command = crate::common::command(&Vec::from_iter(line.split(' ').chain([case])));
+        command.current_dir(&project.0).env("CI", ci).output().expect("it runs");
+        let path = project.0.join(line.rsplit('=').next().expect("a file"));
+        let written = || String::from_utf8_lossy(&fs::read(&path).expect("it is written")).into_owned();
+        let text = if line.ends_with(".html") { page_data(&path) } else { written() };
+        ["INCR n", "INCR..", "INCR\r\n"].iter().any(|payload| text.contains(payload))
+    };
+    assert!(!has_payload("true", "replay --page=ci.html"));
+    assert!(!has_payload("1", "replay --trace=ci.ndjson"));
+    assert!(has_payload("true", "replay --payloads --page=all.html"));
+    assert!(has_payload("false", "replay --trace=all.ndjson"));
+    assert!(has_payload("true", "inspect --pcap=all.pcap"));
 }
 
 #[test]

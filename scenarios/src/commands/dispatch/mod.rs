@@ -45,16 +45,29 @@ pub(crate) struct Cli {
     #[arg(long, global = true, env = "SHAKETABLE_SNAPSHOT_MEMORY", value_parser = parse_memory)]
     #[arg(value_name = "SIZE", help_heading = "Programs", hide_short_help = true)]
     snapshot_memory: Option<u64>,
-    /// Keep the payloads of programs' packets out of pages, traces and reports
+    /// Keep the payloads of programs' packets out of pages, traces and reports [default: if `CI` is set]
     #[cfg(feature = "programs")]
     #[arg(long, global = true, env = "SHAKETABLE_NO_PAYLOADS", help_heading = "Programs", hide_short_help = true)]
     #[arg(action = clap::ArgAction::SetTrue, value_parser = clap::builder::FalseyValueParser::new())]
     no_payloads: bool,
+    /// Include the payloads of programs' packets even if `CI` is set
+    #[cfg(feature = "programs")]
+    #[arg(long, global = true, env = "SHAKETABLE_PAYLOADS", help_heading = "Programs", hide_short_help = true)]
+    #[arg(action = clap::ArgAction::SetTrue, value_parser = clap::builder::FalseyValueParser::new())]
+    payloads: bool,
     #[command(subcommand)]
     pub(crate) command: Command,
 }
 
 impl Cli {
+    /// CI systems publish their results, and payloads may have credentials.
+    #[cfg(feature = "programs")]
+    fn omits_payloads(&self) -> bool {
+        let is_ci = std::env::var("CI").is_ok_and(|value| !["", "0", "false"].contains(&&*value.to_lowercase()));
+        let wants_them = self.payloads || matches!(&self.command, Command::Inspect(args) if args.writes_payloads());
+        self.no_payloads || (is_ci && !wants_them)
+    }
+
     /// `--explain-seed` printed only TOML in earlier releases, so scripts that set
     /// `SHAKETABLE_FORMAT` expect that.
     pub(crate) fn keep_released_formats(&mut self, matches: &ArgMatches) {
@@ -196,7 +209,7 @@ pub(crate) enum Command {
 /// Runs the command that the arguments name.
 pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
     #[cfg(feature = "programs")]
-    if cli.no_payloads {
+    if cli.omits_payloads() {
         crate::programs::payloads::omit();
     }
     #[cfg(feature = "programs")]

@@ -96,6 +96,10 @@ pub(crate) struct Inspect {
 }
 
 impl Inspect {
+    pub(super) fn writes_payloads(&self) -> bool {
+        self.pcap.is_some() || self.syscalls.is_some()
+    }
+
     /// Returns the machine that gdb or a command is for.
     fn machine(&self) -> Option<&str> {
         self.gdb.as_deref().or(self.exec.as_deref())
@@ -117,7 +121,7 @@ fn dispatch(args: &Inspect, scenario: &Scenario, look: &Look) -> Result<Exit, St
     if args.operations {
         return startup::rehearse(args, scenario);
     }
-    if crate::programs::payloads::are_omitted() && (args.pcap.is_some() || args.syscalls.is_some()) {
+    if crate::programs::payloads::are_omitted() && args.writes_payloads() {
         return Err("`--pcap` and `--syscalls` write payloads, so they conflict with `--no-payloads`".to_owned());
     }
     let path = scenario.path.display();
