@@ -214,11 +214,17 @@ fn the_summary_counts_the_faults_that_tests_survive() {
 fn only_new_suites_and_commands_that_name_a_hook_see_the_hooks() {
     let project = project("hooks", &["echo $(ls /dev/shaketable 2>errors) $MT_CPU $PYTHONPATH."]);
     let scenario = format!("{SUITE}env = {{ PYTEST_ADDOPTS = '-v', PYTHONPATH = 'src' }}\n");
-    let files = "jest.cjs python vitest-setup.mjs vitest.mjs";
+    let files = "jest-setup.cjs jest.cjs mocha.cjs python vitest-setup.mjs vitest.mjs";
     assert_eq!(output(&project, &scenario), [format!("{files} 1 src:/dev/shaketable/python.")]);
     let older = format!("{scenario}[program]\nexecution-model = 6");
     assert_eq!(output(&project, &older), ["src."]);
     assert_eq!(output(&project, &older.replace("tests.sh", "tests.sh /dev/shaketable/a")), [format!("{files} src.")]);
+}
+
+#[test]
+fn a_suite_cannot_turn_retries_on_with_variables() {
+    let project = project("one-attempt", &["echo $RSPEC_RETRY_RETRY_COUNT $NEXTEST_RETRIES"]);
+    assert_eq!(output(&project, &format!("{SUITE}env.NEXTEST_RETRIES = '3'")), ["1 0"]);
 }
 
 #[test]

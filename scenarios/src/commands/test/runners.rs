@@ -1,9 +1,10 @@
-//! Makes known test runners print each result, run tests serially, and continue after a failure.
+//! Makes known test runners print each result, run tests serially, and continue after a failure
+//! without retrying it.
 
 use std::path::Path;
 
 /// Each runner with its options. A group is omitted if the command has one of its conflicts.
-const OPTIONS: [(&str, &[&str], &[&str]); 21] = [
+const OPTIONS: [(&str, &[&str], &[&str]); 22] = [
     ("unittest", &["-v"], &["--verbose"]),
     ("manage.py", &["--verbosity=2"], &["--verbosity", "-v", "-v0", "-v1", "-v2", "-v3"]),
     ("jest", &["--verbose"], &[]),
@@ -18,6 +19,7 @@ const OPTIONS: [(&str, &[&str], &[&str]); 21] = [
     ("mocha", &["--reporter=tap"], &["--reporter", "-R"]),
     ("mocha", &["--no-bail"], &["--"]),
     ("mocha", &["--no-parallel"], &["--"]),
+    ("mocha", &["--require=/dev/shaketable/mocha.cjs"], &["--"]),
     ("rspec", &["--format=progress"], &["--format", "-f", "-fp", "-fd"]),
     ("rspec", &["--no-fail-fast"], &["--"]),
     ("ava", &["--tap"], &["-t"]),
@@ -32,7 +34,7 @@ const GO_BINARY: &str = "NAME.test";
 const RUST_BINARY: &str = "deps/NAME";
 
 /// The variables for each runner. They also reach one that `make` or a script starts.
-const VARIABLES: [(&[&str], &str, &str); 5] = [
+const VARIABLES: [(&[&str], &str, &str); 6] = [
     // pytest's own tracebacks parse the source of every frame, which takes longer than most tests.
     // Uncaptured output would run into the results.
     // With `-x` in a project's settings, a failing test would hide all later ones.
@@ -48,6 +50,8 @@ const VARIABLES: [(&[&str], &str, &str); 5] = [
     // Go would print a cached result, and hold back the output of packages that run in parallel.
     (&["go"], "GOFLAGS", "-count=1 -v -p=1 -parallel=1"),
     (&["cargo"], "RUST_TEST_THREADS", "1"),
+    // This is only for a Mocha that the command does not name.
+    (&[], "MOCHA_OPTIONS", "--require=/dev/shaketable/mocha.cjs"),
 ];
 
 /// Returns the name of the runner that a word would be.
@@ -147,6 +151,7 @@ mod tests {
     use super::*;
 
     const JEST: &str = "--no-bail --maxConcurrency=1 --reporters=default --reporters=/dev/shaketable/jest.cjs";
+    const MOCHA: &str = "--no-bail --no-parallel --require=/dev/shaketable/mocha.cjs";
 
     fn completed(command: &str) -> String {
         verbose(&Vec::from_iter(command.split(' ').map(str::to_owned))).0.join(" ")
@@ -162,7 +167,7 @@ mod tests {
         assert_eq!(completed("pytest -vx"), "pytest -vx --maxfail=0");
         assert!(verbose(&["make".to_owned()]).1[0].1.contains("--maxfail=0"));
         assert_eq!(completed("npx jest"), format!("npx jest --verbose --runInBand {JEST}"));
-        assert_eq!(completed("mocha -b"), "mocha -b --reporter=tap --no-bail --no-parallel");
+        assert_eq!(completed("mocha -b"), format!("mocha -b --reporter=tap {MOCHA}"));
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
         assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");
         assert_eq!(completed("node --test a.js"), "node --test-reporter=tap --test a.js");
@@ -183,7 +188,7 @@ mod tests {
 
     #[test]
     fn the_options_of_the_user_stay() {
-        assert_eq!(completed("mocha -R dot"), "mocha -R dot --no-bail --no-parallel");
+        assert_eq!(completed("mocha -R dot"), format!("mocha -R dot {MOCHA}"));
         assert_eq!(completed("jest --verbose -w=1"), format!("jest --verbose -w=1 {JEST} --detectOpenHandles"));
         assert!(!completed("jest --reporters=junit").contains("default"));
         assert_eq!(completed("make check"), "make check");

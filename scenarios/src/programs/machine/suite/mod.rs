@@ -120,10 +120,10 @@ impl SuiteLog {
 
     pub(super) fn on_exit(&mut self, has_succeeded: bool, now: Instant) {
         if let Some(Running { reader, start, expiry, has_details, .. }) = self.running.take() {
-            let has_counted_failure = reader.has_counted_failure;
+            let (has_counted_failure, has_retried) = (reader.has_counted_failure, reader.has_retried);
             let (results, tail) = reader.finish();
             // A pipe can hide both the marks and the exit status, so that only the totals remain.
-            let has_succeeded = has_succeeded && !(results.is_empty() && has_counted_failure);
+            let has_succeeded = has_succeeded && !has_retried && !(results.is_empty() && has_counted_failure);
             self.attempts.push(Attempt {
                 results,
                 tail,

@@ -1,4 +1,5 @@
-//! The files and variables that make runners execute one test at a time, and report it at once.
+//! The files and variables that make runners execute one test at a time and only once, and
+//! report it at once.
 //!
 //! `shaketable test` adds options to the command. These hooks cover what no option can.
 
@@ -11,8 +12,10 @@ pub(super) const PREFIX: &str = "[shaketable] ";
 const DIRECTORY: &str = "/dev/shaketable/";
 const PYTHON: &str = "/dev/shaketable/python";
 
-const FILES: [(&str, &str); 6] = [
+const FILES: [(&str, &str); 8] = [
     ("/dev/shaketable/jest.cjs", include_str!("jest.cjs")),
+    ("/dev/shaketable/jest-setup.cjs", include_str!("jest-setup.cjs")),
+    ("/dev/shaketable/mocha.cjs", include_str!("mocha.cjs")),
     ("/dev/shaketable/vitest.mjs", include_str!("vitest.mjs")),
     ("/dev/shaketable/vitest-setup.mjs", include_str!("vitest-setup.mjs")),
     ("/dev/shaketable/python/shaketable_pytest.py", include_str!("shaketable_pytest.py")),
@@ -23,6 +26,9 @@ const FILES: [(&str, &str); 6] = [
 
 /// The numbers of Minitest's threads and of Rails's workers.
 const SERIAL: [&str; 2] = ["MT_CPU=", "PARALLEL_WORKERS="];
+
+/// The variables that override every other setting of retries in rspec-retry and in nextest.
+const ONE_ATTEMPT: [(&str, &str); 2] = [("RSPEC_RETRY_RETRY_COUNT=", "1"), ("NEXTEST_RETRIES=", "0")];
 
 /// Returns the paths and the contents of the hooks on the test machine.
 pub(in crate::programs) fn files(program: &Program) -> &'static [(&'static str, &'static str)] {
@@ -39,6 +45,10 @@ pub(in crate::programs) fn add_variables(program: &Program, env: &mut Vec<String
     let find = |env: &[String], start: &str| env.iter().position(|variable| variable.starts_with(start));
     for start in SERIAL {
         env.extend(find(env, start).is_none().then(|| format!("{start}1")));
+    }
+    for (start, value) in ONE_ATTEMPT {
+        env.retain(|variable| !variable.starts_with(start));
+        env.push(format!("{start}{value}"));
     }
     // `shaketable test` sets this for every command that may start pytest.
     match (find(env, "PYTEST_ADDOPTS="), find(env, "PYTHONPATH=")) {

@@ -1,7 +1,7 @@
 //! Notes the end of a test before its runner reports it, so that later requests belong to the next.
 //!
 //! Jest and Vitest report a whole file at once, and Go a test with all of its subtests. Such a late
-//! report corrects the early result, and has its message.
+//! report corrects an early pass, and has the message of a failure.
 
 use std::collections::{BTreeMap, VecDeque};
 

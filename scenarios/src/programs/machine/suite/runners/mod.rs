@@ -4,6 +4,8 @@
 //! detected: every line is compared with the forms of all of them, so a script can run several.
 //! `marks` reads the runners that print one character for each test, and `early` those that
 //! report late.
+//!
+//! A test with a failed attempt has failed. The hooks disable retries, but some commands evade them.
 
 mod early;
 mod marks;
@@ -56,14 +58,27 @@ fn patterns<const N: usize>(texts: [&str; N]) -> [Regex; N] {
 static RESULTS: LazyLock<[Regex; 5]> = LazyLock::new(|| {
     patterns([
         // pytest, without and with xdist
-        r"^(?<name>\S+::\S.*?)(?: <- \S+)? (?<status>PASSED|FAILED|ERROR|SKIPPED|XFAIL|XPASS)(?: \(.*| +\[.*\])?$",
+        r"^(?<name>\S+::\S.*?)(?: <- \S+)? (?<status>PASSED|FAILED|ERROR|RERUN|RETRY|SKIPPED|XFAIL|XPASS)(?: \(.*| +\[.*\]| +\d[\d.hmu ]*[ms])?$",
         r"^\[gw\d+\] \[.*?\] (?<status>[A-Z]+) (?<name>\S+::.*)",
         // go test
         r"^ *--- (?<status>PASS|FAIL|SKIP): (?<name>\S+)",
         // TAP
         r"^\s*(?<status>ok|not ok) \d+(?: -)? (?<name>.*?)(?: # (?<directive>(?i:skip|todo))\b.*| # time=.*)?$",
         // Jest, Vitest, and the default reporters of Node.js and Mocha
-        r"^\s*(?<status>[✓✔√✕✖×✗○↓]) (?<name>.*?[^:])(?: \(?\d+(?:\.\d+)? ?m?s\)?)?$",
+        r"^\s*(?<status>[✓✔√✕✖×✗○↓]) (?<name>.*?[^:])(?: \(?\d+(?:\.\d+)? ?m?s\)?)?(?<retry> \(retry x\d+\))?$",
+    ])
+});
+
+/// The lines that reveal a failed attempt, which the exit status hides if a later one passes.
+static RETRIES: LazyLock<[Regex; 7]> = LazyLock::new(|| {
+    patterns([
+        r"\d passed, .*\b\d+ (?:rerun|retried)\b.* in \d", // pytest-rerunfailures and pytest-retry
+        r"^\S+ failed \(\d+ runs remaining out of \d+\)",  // flaky
+        r"\[MinitestRetry\] retry '",                      // minitest-retry
+        r"^ +[1-9]\d* flaky$|^ +Summary \[.*\b\d+ flaky\b", // Playwright and nextest
+        r"^DONE \d+ runs, ",                               // gotestsum
+        r"Tests run: \d+, .*, Flakes: [1-9]",              // Surefire
+        r"^\d+ tests? completed, [1-9]\d* failed",         // Gradle
     ])
 });
 
@@ -80,7 +95,7 @@ static STARTS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
 static STATUSES: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     patterns([
         r"(?:^| \.\.\. )(ok|FAIL|FAILED|ERROR|ignored|skipped|expected failure|unexpected success)(?:, .*| ['\x22].*)?$",
-        r"(?:^|\W)(PASSED|FAILED|ERROR|SKIPPED|XFAIL|XPASS)(?: \(.*\))?(?: +\[.*\])?$",
+        r"(?:^|\W)(PASSED|FAILED|ERROR|RERUN|RETRY|SKIPPED|XFAIL|XPASS)(?: \(.*\))?(?: +\[.*\]| +\d[\d.hmu ]*[ms])?$",
     ])
 });
 
@@ -107,7 +122,7 @@ static SECTION_ENDS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
 fn status(word: &str) -> Status {
     match word {
         "PASSED" | "PASS" | "ok" | "✓" | "✔" | "√" => Status::Passed,
-        "FAILED" | "FAIL" | "ERROR" | "not ok" | "✕" | "✖" | "×" | "✗" => Status::Failed,
+        "FAILED" | "FAIL" | "ERROR" | "RERUN" | "RETRY" | "not ok" | "✕" | "✖" | "×" | "✗" => Status::Failed,
         _ => Status::Skipped,
     }
 }
@@ -161,6 +176,8 @@ pub(super) struct Reader {
     marks: Marks,
     /// Whether the totals of a runner with marks have counted a failure.
     pub(super) has_counted_failure: bool,
+    /// Whether a runner has said that it has repeated a failed test.
+    pub(super) has_retried: bool,
     /// The project's own path, with a final slash. Names must be the same in every clone.
     project: Option<String>,
 }
@@ -200,6 +217,7 @@ impl Reader {
             return self.results[known..].last().map(|result| &*result.name);
         }
         let Some((name, status)) = self.result(&line) else {
+            self.has_retried |= RETRIES.iter().any(|pattern| pattern.is_match(&line));
             self.add_to_sections(&line);
             if self.reads_subtests {
                 self.follow_subtests(&line, after);
@@ -220,7 +238,9 @@ impl Reader {
             Status::Passed | Status::Skipped => Destination::Nothing,
         };
         if let Some(result) = early.and_then(|index| self.results.get_mut(index)) {
-            result.status = status;
+            if result.status != Status::Failed {
+                result.status = status;
+            }
             self.tail.clear();
             return None;
         }
@@ -230,7 +250,11 @@ impl Reader {
 
     fn result(&mut self, line: &str) -> Option<(String, Status)> {
         if let Some(found) = RESULTS.iter().find_map(|pattern| pattern.captures(line)) {
-            let status = if found.name("directive").is_some() { Status::Skipped } else { status(&found["status"]) };
+            let status = match (found.name("directive"), found.name("retry")) {
+                (Some(_), _) => Status::Skipped,
+                (_, Some(_)) => Status::Failed,
+                _ => status(&found["status"]),
+            };
             return Some((found["name"].to_owned(), status));
         }
         if let Some(name) = first_group(&*STARTS, line) {
@@ -241,10 +265,12 @@ impl Reader {
     }
 
     fn add_result(&mut self, printed: String, status: Status, after: Span) -> Option<&str> {
-        // pytest reports a test again if its teardown fails.
-        let is_again = status == Status::Failed && printed.contains("::") && self.printed.last() == Some(&printed);
-        if let Some(last) = self.results.last_mut().filter(|_| is_again) {
-            last.status = status;
+        // pytest reports a test again if its teardown fails, and after each retry.
+        let is_again = printed.contains("::") && self.printed.last() == Some(&printed);
+        if let Some(last) =
+            self.results.last_mut().filter(|last| is_again && [last.status, status].contains(&Status::Failed))
+        {
+            last.status = Status::Failed;
             return None;
         }
         let count = self.occurrences.entry(printed.clone()).or_default();

@@ -4,13 +4,21 @@ use super::*;
 use crate::programs::machine::diagnosis::message;
 
 #[allow(clippy::disallowed_methods)] // It reads the samples.
-fn sample(name: &str) -> Vec<TestResult> {
+fn output(name: &str) -> String {
     let file = format!("{}/tests/programs/runners/{name}.txt", env!("CARGO_MANIFEST_DIR"));
-    results(&std::fs::read_to_string(file).expect("the sample exists"))
+    std::fs::read_to_string(file).expect("the sample exists")
+}
+
+fn sample(name: &str) -> Vec<TestResult> {
+    results(&output(name))
+}
+
+fn results(output: &str) -> Vec<TestResult> {
+    reader_of(output).finish().0
 }
 
 /// `¦` marks the end of a write within a line.
-fn results(output: &str) -> Vec<TestResult> {
+fn reader_of(output: &str) -> Reader {
     let mut reader = Reader { reads_marks: true, reads_subtests: true, ..Reader::default() };
     for line in output.lines() {
         for (index, part) in line.split('¦').enumerate().filter(|_| line.contains('¦')) {
@@ -18,7 +26,7 @@ fn results(output: &str) -> Vec<TestResult> {
         }
         reader.read(&line.replace('¦', ""), Span::ZERO);
     }
-    reader.finish().0
+    reader
 }
 
 fn statuses(results: &[TestResult]) -> String {
@@ -30,6 +38,7 @@ fn each_runner_has_its_tests_told_apart() {
     for (runner, expected, failed) in [
         ("pytest-verbose", "PFSF", "test_shop.py::TestShop::test_b_order"),
         ("pytest-native", "PFSF", "test_shop.py::TestShop::test_b_order"),
+        ("pytest-times", "PFSP", "test_shop.py::test_order"),
         ("unittest-verbose", "PFSF", "test_b_order (test_shop.TestShop.test_b_order)"),
         ("go-subtests", "PFFPS", "TestOrder/pays"),
         ("go-testify", "F", "TestTestify"),
@@ -146,12 +155,39 @@ fn other_dots_and_letters_are_no_marks() {
 }
 
 #[test]
+fn a_test_with_a_failed_attempt_has_failed() {
+    for (runner, expected) in [("pytest-rerun", "PFSP"), ("pytest-retry", "PFSP"), ("vitest-retry", "FFP")] {
+        assert_eq!(statuses(&sample(runner)), expected, "{runner}");
+    }
+    assert_eq!(sample("vitest-retry")[0].name, "shop.spec.mjs > order");
+    assert_eq!(statuses(&results("[shaketable] ✕ a (0 ms)\n  ✓ a (3 ms)")), "F");
+}
+
+#[test]
+fn a_runner_reveals_its_retries() {
+    let recorded =
+        ["pytest-rerun", "pytest-retry", "pytest-flaky", "playwright-retry", "nextest-retry", "gotestsum-retry"];
+    let others = [
+        "..[MinitestRetry] retry 'test_order' count: 1,  msg: twice",
+        "[WARNING] Tests run: 2, Failures: 0, Errors: 0, Skipped: 0, Flakes: 1",
+        "3 tests completed, 1 failed",
+    ];
+    for text in recorded.map(output).into_iter().chain(others.map(String::from)) {
+        assert!(reader_of(&text).has_retried, "{text}");
+    }
+    for text in [&output("pytest-verbose"), "sync: 3 retried in 2s", "DONE 2 tests in 0.1s", "ok 1 - 2 flaky"] {
+        assert!(!reader_of(text).has_retried, "{text}");
+    }
+}
+
+#[test]
 fn a_late_report_corrects_an_early_result() {
-    let early = "[shaketable] ✕ a (0 ms)\n[shaketable] ✕ a (0 ms)\n[shaketable] ✓ b (0 ms)";
+    let early = "[shaketable] ✓ a (0 ms)\n[shaketable] ✕ a (0 ms)\n[shaketable] ✓ b (0 ms)";
     let read = results(&format!("{early}\n ✓ a (3 ms)\n ✕ a\n  twice\n ○ skipped c\n ✓ b"));
     let names: Vec<&str> = read.iter().map(|result| result.name.as_str()).collect();
     assert_eq!((names, statuses(&read).as_str()), (vec!["a", "a (2)", "b", "skipped c"], "PFPS"));
     assert_eq!(read[1].details, ["  twice"]);
+    assert_eq!(statuses(&results("[shaketable] ✓ a (0 ms)\n ✕ a")), "F");
     assert_eq!(statuses(&results(" ✓ a 1ms\n[shaketable] ✓ a 0ms\n[shaketable] × b 0ms\n × b 1ms")), "PF");
 }
 
