@@ -77,11 +77,15 @@ static const char *command(const char *name) {
 }
 
 static void worker(void) {
+    /* An eager worker gets one error even without faults. */
+    while (!strncmp(mode, "eager", 5) && !*command("TAKE")) sleep(1);
     while (!*command("JOIN")) sleep(1);
-    for (int takes = 1, delay = 1;; sleep(delay)) {
-        if (is("pings") || is("gives-up")) command("PING");
+    for (int takes = 1, delay = 1, skipped = 0, backoff = 1;; sleep(delay)) {
+        if (is("pings") || is("gives-up") || is("pings-backs-off")) command("PING");
+        if (skipped && skipped--) continue;
         if (!takes || *command("TAKE") != '-') continue;
-        if (is("rejoins")) command("JOIN");
+        if (is("pings-backs-off")) skipped = backoff *= 2;
+        if (is("rejoins") || is("eager-rejoins")) command("JOIN");
         if (is("backs-off")) delay *= 2;
         takes = !is("gives-up");
     }

@@ -111,8 +111,10 @@ impl Resumption<'_> {
             return State::Resumed;
         }
         let serves_another = served().next().is_some();
+        // A client that is served without faults too has not taken the place of this one.
+        let is_replaced = served().count() >= self.expected().filter(|(_, kind)| *kind == usual).count();
         let mut contended = self.config.program.discovery.contended.iter();
-        if serves_another && contended.any(|(server, kind)| *server == self.server && kind == usual) {
+        if is_replaced && contended.any(|(server, kind)| *server == self.server && kind == usual) {
             // The standby of a lock gets errors while the holder works.
             return State::Ceased;
         }
@@ -123,8 +125,17 @@ impl Resumption<'_> {
         let is_stuck_since = |at: Instant| {
             !serves_another && follows_heal(at) && last_success.is_none_or(|last| last < at && !is_recent(last))
         };
-        let errors = kinds().filter_map(|(kind, results)| Some((kind, results.last_error.as_ref()?)));
-        let failures = errors.filter(|(kind, (at, _))| (*kind == usual && is_recent(*at)) || is_stuck_since(*at));
+        // The client may have fallen back to a request that it does not need without faults.
+        let has_fallback = kinds()
+            .any(|(kind, results)| succeeds(results) && self.expected().all(|expected| expected != (client, kind)));
+        let is_unresolved = |at: Instant, results: &Results| {
+            !is_replaced && !has_fallback && follows_heal(at) && results.successes.is_none_or(|series| series.last < at)
+        };
+        let failures = kinds().filter_map(|(kind, results)| {
+            let error @ (at, _) = results.last_error.as_ref()?;
+            let is_own = kind == usual && (is_recent(*at) || is_unresolved(*at, results));
+            (is_own || is_stuck_since(*at)).then_some((kind, error))
+        });
         let latest = failures.max_by_key(|(_, (at, _))| *at);
         latest.map_or(State::Ceased, |(kind, (at, error))| State::Failing { at: *at, kind, error })
     }
