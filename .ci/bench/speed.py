@@ -48,7 +48,8 @@ class Bench:
             commands = [[*pinned, str(one), *options, f"{out}/{index}"] for index, one in enumerate(self.programs)]
             results = measure_in_turns(commands, cwd=self.directory)
         for command, result in zip(commands, results, strict=True):
-            if result.code != 0:
+            # A short hunt does not finish its list.
+            if result.code not in ((0, 3) if arguments[0] == "hunt" else (0,)):
                 raise Error(f"`{' '.join(command)}` exited with code {result.code}:\n{result.stdout}")
         return [result.cpu_seconds for result in results]
 

@@ -1,13 +1,13 @@
 //! The result of `hunt`.
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
+use shaketable_sim::protocol::internal::{RUNS_WITHOUT_WORKLOAD, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 use shaketable_verdicts::result::Facts;
 
-use super::evidence::Evidence;
+use super::evidence::{Evidence, UNFINISHED_LIST};
 use super::exit::Exit;
 use super::hunt_details::{FindingDetails, HuntDetails, PatternResult, Unreached};
 use super::json::numbers;
@@ -15,6 +15,9 @@ use super::outcome::exit_of;
 use super::properties::add_properties_json;
 use super::summary::{Nondeterminism, Notice, Outcome};
 use crate::text::grouped;
+
+/// The kinds of the gaps of tests that cannot be judged.
+const EXCLUSIONS: [&str; 3] = ["excluded-test", "flaky-test", "unfinished-suite"];
 
 /// The result of a hunt: a long search for unknown violations in several scenarios.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -207,8 +210,8 @@ impl Hunted {
         all.chunk_by(|one, next| key(one.0) == key(next.0)).filter_map(merge).collect()
     }
 
-    /// Exit status of the program. Spending the whole budget is a normal end. A hunt that could not
-    /// have found anything has tested nothing.
+    /// Exit status of the program. Spending the whole budget is a normal end, unless a list is
+    /// unfinished. A hunt that could not have found anything has tested nothing.
     pub fn exit(&self) -> Exit {
         let is_valid = |scenario: &HuntedScenario| {
             scenario.completed > 0
@@ -217,13 +220,17 @@ impl Hunted {
         };
         // A protocol without planted bugs has no canary to find.
         let misses_canary = self.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0);
+        let has_valid_run = self.grounds.iter().any(is_valid);
+        let has_gap = self.lacks_evidence() || self.has_excluded_tests() || misses_canary;
         // Findings and canaries belong to protocols, so the scenarios are judged together.
         let facts = Facts {
             is_nondeterministic: self.grounds.iter().any(|scenario| scenario.wavering.is_some()),
             has_violation: self.prey.iter().any(|finding| !finding.expected),
             has_inconclusive_run: self.grounds.iter().any(|scenario| scenario.inconclusive.is_some()),
-            has_valid_run: self.grounds.iter().any(is_valid),
-            has_gap: self.lacks_evidence() || misses_canary,
+            has_valid_run,
+            // A gap comes first, because a larger budget may not close it.
+            has_seeds_left: has_valid_run && !has_gap && self.has_gap(&[UNFINISHED_LIST]),
+            has_gap,
             ..Facts::default()
         };
         exit_of(std::iter::once(Outcome::of(facts)), self.interrupted)
@@ -232,6 +239,17 @@ impl Hunted {
     /// Returns whether a scenario without findings has too little evidence for a pass.
     pub(crate) fn lacks_evidence(&self) -> bool {
         self.grounds.iter().any(HuntedScenario::lacks_evidence)
+    }
+
+    /// Returns whether some tests of a suite could not be judged.
+    pub(crate) fn has_excluded_tests(&self) -> bool {
+        self.has_gap(&EXCLUSIONS)
+    }
+
+    /// Unlike other gaps, the omission of work counts beside known failures and those to review.
+    fn has_gap(&self, kinds: &[&str]) -> bool {
+        let mut gaps = self.grounds.iter().flat_map(|scenario| Remark::all(RemarkClass::Gap, &scenario.coverage));
+        gaps.any(|gap| kinds.contains(&gap.kind.as_str()))
     }
 
     pub(crate) fn runs(&self) -> u64 {
@@ -249,7 +267,10 @@ impl Hunted {
 impl HuntedScenario {
     pub(crate) fn lacks_evidence(&self) -> bool {
         let is_always_excused = self.exceeded.as_ref().is_some_and(|notice| notice.seeds == self.runs);
-        self.finding == 0 && (is_always_excused || Evidence(&self.coverage).is_insufficient())
+        // With these gaps, the rest of the work may have been tested.
+        let is_partial = |kind: &str| kind == UNFINISHED_LIST || EXCLUSIONS.contains(&kind);
+        let gaps = Evidence(&self.coverage).decisive_gaps();
+        self.finding == 0 && (is_always_excused || gaps.iter().any(|gap| !is_partial(&gap.kind)))
     }
 
     /// Speed on one core: runs and simulated time for each second of work.

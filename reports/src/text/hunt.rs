@@ -13,6 +13,7 @@ use shaketable_sim::protocol::internal::TO_REVIEW;
 use super::cells::labelled;
 use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
+use crate::results::exit::Exit;
 use crate::results::hunt::{Canary, Finding, First, HuntFinding, Hunted, HuntedScenario};
 use crate::results::hunt_details::{FindingDetails, HuntDetails, Unreached};
 use crate::results::summary::Notice;
@@ -234,7 +235,16 @@ pub(crate) fn sentence(hunted: &Hunted) -> (Tint, String) {
         more => (Tint::Bad, format!("{} found", counted(more, "failure"))),
     };
     let found = if to_review > 0 { format!("{found} ({to_review} to review)") } else { found };
-    (tint, if hunted.interrupted { format!("interrupted: {found}") } else { found })
+    let (tint, prefix) = match hunted.exit() {
+        Exit::Interrupted => (tint, "interrupted: "),
+        Exit::Nondeterministic => (Tint::Bad, "nondeterministic: "),
+        Exit::Inconclusive => (Tint::Doubtful, "inconclusive: "),
+        Exit::NothingTested if tint != Tint::Good => (tint, ""),
+        Exit::NothingTested if hunted.has_excluded_tests() => (Tint::Doubtful, "some tests were excluded: "),
+        Exit::NothingTested => (Tint::Doubtful, "nothing tested: "),
+        _ => (tint, ""),
+    };
+    (tint, format!("{prefix}{found}"))
 }
 
 /// Number of runs, and their speed.

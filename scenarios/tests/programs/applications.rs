@@ -5,6 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, assert_has, machines_with};
 use crate::common::file;
 
@@ -84,7 +85,8 @@ const FIRST_START: &str =
 #[test]
 fn the_first_start_of_a_service_is_durable() {
     let app = Application::new("first-start");
-    app.with(&[("db", &format!("cd /state; {}", FIRST_START.replace("sleep 999", "web db")), HEALTH)]).hunt(0, &[]);
+    app.with(&[("db", &format!("cd /state; {}", FIRST_START.replace("sleep 999", "web db")), HEALTH)])
+        .hunt(NOTHING_FOUND, &[]);
     app.run(POWER_LOSS, 0, &[]);
     app.run(&format!("sync-startup = false\n{POWER_LOSS}"), 1, &["this includes writes of the start-up"]);
 }
@@ -104,7 +106,7 @@ fn few_generated_runs_of_other_programs_lose_their_first_start() {
 fn a_restart_waits_for_dependencies_unless_docker_applies_a_policy() {
     let app = Application::new("order");
     let db = ("db", "sleep 1; exec web db", HEALTH);
-    app.with(&[db, ("user", "web query; echo up; exec sleep 999", HEALTHY)]).hunt(0, &[]);
+    app.with(&[db, ("user", "web query; echo up; exec sleep 999", HEALTHY)]).hunt(NOTHING_FOUND, &[]);
     assert_eq!(app.machines_with(POWER_LOSS, "log: up"), "user user");
     assert_eq!(app.machines_with(POWER_LOSS, "log: the query failed"), "");
     let always = format!("groups.user.restart = 'always'\n{POWER_LOSS}");
@@ -118,7 +120,7 @@ fn a_restart_waits_for_dependencies_unless_docker_applies_a_policy() {
 #[test]
 fn an_exit_during_an_outage_is_advice_and_the_checks_continue() {
     let app = Application::new("advice");
-    let report = app.with(&[DB, ("user", "exec web poll exit", STARTED)]).hunt(0, &[]);
+    let report = app.with(&[DB, ("user", "exec web poll exit", STARTED)]).hunt(NOTHING_FOUND, &[]);
     assert_eq!(report.matches("user exits while a dependency is down").count(), 1, "{report}");
     app.run(&format!("groups.user.restart = 'no'\n{KILL}"), 1, &["user exited with code 1"]);
     app.with(&[DB, ("user", "mkdir /state/lock; exec web poll exit", STARTED)]).run(KILL, 1, &["File exists"]);
@@ -131,13 +133,14 @@ fn an_exit_during_an_outage_is_advice_and_the_checks_continue() {
 fn faults_wait_for_jobs_ports_and_clients_that_start_too_early() {
     let app = Application::new("settling");
     let boot = || app.0.expect(&["inspect", "--boot", "compose.yaml"], 0);
-    app.with(&[DB, ("init", "sleep 5; web query", STARTED)]).hunt(0, &["jobs that end before the faults: init"]);
+    app.with(&[DB, ("init", "sleep 5; web query", STARTED)])
+        .hunt(NOTHING_FOUND, &["jobs that end before the faults: init"]);
     assert_has(&boot(), &["started in 5."]);
     app.with(&[("db", "sleep 3; exec web db", "ports: [5000]")]);
     assert_has(&boot(), &["started in 3."]);
     app.run("test = { service = 'db', during = 'web query' }", 0, &["tcp://db:5000"]);
     app.with(&[("db", "sleep 0.2; exec web db", ""), ("user", "web query; exec sleep 999", STARTED)]);
-    app.hunt(0, &["user exits if it starts before a dependency is ready"]);
+    app.hunt(NOTHING_FOUND, &["user exits if it starts before a dependency is ready"]);
 
     let tests = "for i in 1 2 3 4 5 6 7 8 9; do web query || exit 7; sleep 1; done";
     app.with(&[DB, ("tests", tests, "depends_on: [db], restart: 'no'")]).hunt_seeds(
@@ -180,7 +183,7 @@ fn the_default_bound_outlasts_the_timeouts_of_servers() {
 #[test]
 fn a_published_port_must_respond_after_the_heal() {
     let app = Application::new("probes");
-    app.with(&[DB, ("web", "exec web http reconnect", WEB)]).hunt(0, &["http://web:80/"]);
+    app.with(&[DB, ("web", "exec web http reconnect", WEB)]).hunt(NOTHING_FOUND, &["http://web:80/"]);
     app.run(&KILL.replace("for = '2s'", "permanent = true"), 0, &[]);
     app.run("discovery.probes = 'web:http'", 2, &["expected `NODE:PORT` or `NODE:PORT/PATH`"]);
     app.with(&[DB, ("web", "exec web http ignore", WEB)]).hunt_seeds(
@@ -213,7 +216,7 @@ const UNDECODED_POLL: &str = "an error would count as a recovery: worker to db";
 #[test]
 fn a_worker_must_resume_polling() {
     let app = Application::new("polling");
-    app.with(&[DB, ("worker", "exec web poll reconnect", STARTED)]).hunt(0, &[UNDECODED_POLL]);
+    app.with(&[DB, ("worker", "exec web poll reconnect", STARTED)]).hunt(NOTHING_FOUND, &[UNDECODED_POLL]);
     app.with(&[DB, ("worker", "exec web poll ignore", STARTED)]).hunt_seeds(3..4, 1, &["no more responses from db"]);
     // The response to its last request arrives after the heal.
     let partition = "[[fault]]\nisolate = { node = 'db', at = '2s' }";

@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
+use super::exit_codes::{NOTHING_FOUND, assert_exit};
 use super::project::{Project, machines_with};
 use crate::common::{file, folder};
 
@@ -61,7 +62,7 @@ fn project(name: &str, script: &str) -> Project {
 
 fn json_of(project: &Project, args: &[&str], code: i32) -> Value {
     let output = project.command(&[args, &["--format=json"]].concat());
-    assert_eq!(output.code, Some(code), "{args:?}\n{}{}", output.stdout, output.stderr);
+    assert_exit(output.code, code, &format!("{args:?}\n{}{}", output.stdout, output.stderr));
     serde_json::from_str(&output.stdout).expect("JSON")
 }
 
@@ -191,7 +192,8 @@ fn ci_has_a_row_for_each_property() {
 
 #[test]
 fn a_resumed_hunt_keeps_its_counts_and_satisfied_properties_guide_it() {
-    let hunt = |project: &Project, runs| json_of(project, &["hunt", "s.toml", "--from=0", "--out=hunt", runs], 0);
+    let hunt =
+        |project: &Project, runs| json_of(project, &["hunt", "s.toml", "--from=0", "--out=hunt", runs], NOTHING_FOUND);
     // The log lines of these ids have the same template.
     let states = ["1", "2"].map(|id| {
         let script = assertion("1", REACHABLE, Some(true)) + &assertion(id, REACHABLE, Some(true));

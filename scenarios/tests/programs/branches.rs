@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use crate::common::file;
 use crate::programs::STORE;
 use crate::programs::project::Project;
@@ -68,7 +69,7 @@ fn branches_follow_new_functions_from_snapshots_whatever_the_jobs() {
     assert!(output.code == Some(1) && counts[0] * 100 >= branches * 80, "{}{result}", output.stderr);
 
     // Neither an interruption nor the lack of snapshots changes the search.
-    hunt(&project, &["--runs=30", "--jobs=1", "--out=one", "--snapshot-memory=0"], 0);
+    hunt(&project, &["--runs=30", "--jobs=1", "--out=one", "--snapshot-memory=0"], NOTHING_FOUND);
     let hunted = hunt(&project, &["--runs=240", "--jobs=1", "--out=one", "--snapshot-memory=0"], 1);
     let [one, two] =
         ["one", "two"].map(|out| fs::read_to_string(project.0.join(out).join("hunt.json")).expect("a state"));

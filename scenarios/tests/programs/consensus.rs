@@ -1,5 +1,6 @@
 //! The checks of the roles, epochs and applied indexes that programs log.
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
@@ -108,7 +109,7 @@ fn a_hunt_gives_no_advice_about_the_faults_that_it_has_generated() {
         test.after = "true"
     "#;
     file(&project.0, "s.toml", scenario);
-    let report = project.expect(&["hunt", "s.toml", "--runs=16", "--from=0"], 0);
+    let report = project.expect(&["hunt", "s.toml", "--runs=16", "--from=0"], NOTHING_FOUND);
     assert!(!report.contains("was skipped"), "{report}");
 }
 

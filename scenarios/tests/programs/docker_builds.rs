@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::compose::saved_case;
+use super::exit_codes::NOTHING_FOUND;
 use super::project::assert_has;
 use super::steps::{Services, report};
 use crate::common::{self, file};
@@ -219,11 +220,11 @@ fn a_build_that_copies_the_output_names_the_remedy() {
     host.expect("regress add compose.yaml --seed=0 --runs=0", 0);
     host.shell("touch current");
     let hunt = "hunt . --build --runs=2 --from=0 --out=results";
-    host.expect(hunt, 0);
+    host.expect(hunt, NOTHING_FOUND);
     assert_has(&host.expect(BUILD, 0), &["add `results`, `scenarios`, `shaketable-out` to"]);
     host.shell("rm -r results; printf 'results\\nscenarios\\nshaketable-out' >.dockerignore");
-    host.expect(hunt, 0);
-    let resumed = host.expect(hunt, 0);
+    host.expect(hunt, NOTHING_FOUND);
+    let resumed = host.expect(hunt, NOTHING_FOUND);
     assert!(!resumed.contains("copies Shaketable's") && !resumed.contains("copying the image"), "{resumed}");
 }
 

@@ -1,6 +1,7 @@
 //! Clocks, recovery and generated faults of containers, compared with a recorded Docker engine.
 
 use super::compiler::{STRICT, compile};
+use super::exit_codes::NOTHING_FOUND;
 use super::project::assert_has;
 use super::steps::{Services, fault};
 use crate::common::file;
@@ -77,8 +78,10 @@ fn errors_after_the_heal_are_no_recovery() {
 
 #[test]
 fn a_client_that_backs_off_from_errors_has_not_recovered() {
-    let report = Stack::new("back-off").restart_queue(("-", "backs-off"), "", 1);
-    assert_has(&report, &["worker gets errors from queue", "NOGROUP"]);
+    let stack = Stack::new("back-off");
+    for worker in ["backs-off", "pings-backs-off"] {
+        assert_has(&stack.restart_queue(("-", worker), "", 1), &["worker gets errors from queue", "NOGROUP"]);
+    }
 }
 
 #[test]
@@ -90,6 +93,13 @@ fn another_clients_success_excuses_only_a_request_that_also_fails_without_faults
     };
     assert_has(&run("-", "rejoins", 1), &["worker1 gets errors from queue", "NOGROUP"]);
     assert_has(&run("lock", "-", 0), &["to review worker1 has no successful `TAKE` at queue"]);
+}
+
+#[test]
+fn a_client_that_is_always_served_has_not_taken_the_place_of_another() {
+    let services = [("queue", "-", ""), ("worker1", "eager", ""), ("worker2", "eager-rejoins", "")];
+    let report = Stack::new("eager").write(&services, &fault("kill", "queue", "1s")).expect("run s.toml --details", 1);
+    assert_has(&report, &["worker1 gets errors from queue", "NOGROUP"]);
 }
 
 #[test]
@@ -169,7 +179,7 @@ fn paused_processes_survive_overlapping_faults() {
 fn a_hunt_pauses_only_the_processes() {
     let stack = Stack::new("pauses");
     let (hunt, only_pauses) = ("hunt s.toml --from=0 --runs=12 --jobs=1", "[swarm]\nfaults = ['pause']\n");
-    stack.write(&callers("timeout"), only_pauses).expect(hunt, 0);
+    stack.write(&callers("timeout"), only_pauses).expect(hunt, NOTHING_FOUND);
     assert_has(&stack.write(&callers("-"), only_pauses).expect(hunt, 1), &["a request took", "processes"]);
 }
 

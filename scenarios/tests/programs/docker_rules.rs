@@ -1,5 +1,6 @@
 //! Containers follow the rules of Docker and Compose. Each test cites its rule.
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::assert_has;
 use super::steps::{MODEL_3, Services, fault};
 use crate::common::file;
@@ -33,7 +34,7 @@ fn a_lock_in_a_tmpfs_is_never_stale() {
     let services = Services::new("lock");
     let keys = "restart: always, tmpfs: [/run/app]";
     services.write(&[("app", "mkdir /run/app/lock serve 0.0.0.0", &format!("{keys}, ports: [80]"))], "");
-    assert_has(&services.expect("hunt s.toml --runs=10 --from=1 --jobs=1", 0), &["10 runs"]);
+    assert_has(&services.expect("hunt s.toml --runs=10 --from=1 --jobs=1", NOTHING_FOUND), &["10 runs"]);
     services.write(&[("app", "mkdir /srv/lock sleep 9999", keys)], &fault("kill", "app", "1s"));
     assert_has(&services.expect("run s.toml", 1), &["ready-after-heal", "/srv/lock: EEXIST"]);
 }

@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt;
 
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use crate::common::file;
 use crate::programs::project::{Project, machines_with};
 use crate::scale::scaled;
@@ -196,5 +197,5 @@ fn a_hunt_aims_crashes_by_itself_sampled() {
     file(&project.0, "wrong.toml", &(scenario("rename-before-sync", "posix", &[]) + swarm));
     file(&project.0, "right.toml", &(scenario("rename", "posix", &[]) + swarm));
     assert!(project.expect(&["hunt", "wrong.toml", enough, "--from=0"], 1).contains("linearizability"));
-    assert!(project.expect(&["hunt", "right.toml", runs, "--from=0"], 0).contains("with strategy guided"));
+    assert!(project.expect(&["hunt", "right.toml", runs, "--from=0"], NOTHING_FOUND).contains("with strategy guided"));
 }

@@ -5,6 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
 
+use super::exit_codes::{NOTHING_FOUND, assert_exit};
 use super::project::Project;
 use crate::common::{file, folder};
 
@@ -21,7 +22,7 @@ fn project(name: &str) -> Project {
 fn json(project: &Project, scenario: &str, args: &[&str], code: i32) -> Value {
     file(&project.0, "s.toml", scenario);
     let output = project.command(&[args, &["s.toml", "--format=json"]].concat());
-    assert_eq!(output.code, Some(code), "{scenario}{}{}", output.stdout, output.stderr);
+    assert_exit(output.code, code, &format!("{scenario}{}{}", output.stdout, output.stderr));
     serde_json::from_str::<Value>(&output.stdout).expect("JSON")["scenarios"][0].take()
 }
 
@@ -40,7 +41,7 @@ fn a_short_hunt_generates_faults() {
     let project = project("short");
     for heal in ["", "[heal]\nat = '1s'\nwithin = '100ms'\n"] {
         hunt(&project, &format!("{HEAD}{STALE_LOCK}{heal}"), 1);
-        let correct = hunt(&project, &format!("{HEAD}{IDLE}{heal}"), 0);
+        let correct = hunt(&project, &format!("{HEAD}{IDLE}{heal}"), NOTHING_FOUND);
         assert!(correct["evidence"]["with-effective-faults"].as_u64() > Some(2), "{correct}");
     }
 }

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use super::exit_codes::NOTHING_FOUND;
 use super::search::{hunt, script};
 
 /// Logs one failure after its first restart, and another after its second.
@@ -56,6 +57,6 @@ fn a_hunt_with_two_failures_executes_nothing_twice() {
 fn both_scenarios_of_a_short_hunt_run() {
     let project = script("alternate", "", "");
     std::fs::copy(project.0.join("s.toml"), project.0.join("t.toml")).expect("a copy");
-    let result = hunt(&project, &["t.toml", "--runs=4"], 0);
+    let result = hunt(&project, &["t.toml", "--runs=4"], NOTHING_FOUND);
     assert_eq!([0, 1].map(|index| result["scenarios"][index]["runs"].as_u64()), [Some(2); 2]);
 }

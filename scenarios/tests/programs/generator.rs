@@ -3,6 +3,7 @@
 use serde_json::Value;
 use shaketable_sim::time::Span;
 
+use super::exit_codes::NOTHING_FOUND;
 use crate::common::file;
 use crate::programs::search::{generated, hunt, script};
 
@@ -27,7 +28,7 @@ fn a_hunt_steps_clocks_back_unless_the_system_relies_on_them() {
     let keys = "log.never.backwards = 'went back'\n[swarm]\nfaults = ['clock-jump', 'pause']";
     let found = &hunt(&script("steps", node, keys), &["--runs=6"], 1)["found"][0];
     assert_eq!(found["causes"][0]["cause"], "a clock fault", "{found}");
-    hunt(&script("no-steps", node, &format!("relies-on-clock = true\n{keys}")), &["--runs=6"], 0);
+    hunt(&script("no-steps", node, &format!("relies-on-clock = true\n{keys}")), &["--runs=6"], NOTHING_FOUND);
 }
 
 #[test]

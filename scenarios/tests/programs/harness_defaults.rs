@@ -5,6 +5,7 @@ use std::os::unix::fs::symlink;
 
 use serde_json::{Value, json};
 
+use super::exit_codes::{NOTHING_FOUND, assert_exit};
 use super::harnesses::{FAILED, Harness, KILL, SCENARIO, TEMPLATES};
 use crate::common::file;
 
@@ -25,7 +26,7 @@ impl Harness {
     #[track_caller]
     fn hunt(&self, options: &[&str], code: i32) -> Value {
         let output = self.0.command(&[&["hunt", "compose.yaml", "--from=0", "--format=json"], options].concat());
-        assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
+        assert_exit(output.code, code, &format!("{}{}", output.stdout, output.stderr));
         serde_json::from_str::<Value>(&output.stdout).expect("JSON")["scenarios"][0].take()
     }
 
@@ -105,7 +106,7 @@ fn the_catalog_lists_assertions_that_never_execute() {
         "assertion/\\d": "always",
         "assertion/named": "unreachable",
     });
-    assert_eq!(column(&harness.hunt(&["--runs=1"], 0), "kind"), expected);
+    assert_eq!(column(&harness.hunt(&["--runs=1"], NOTHING_FOUND), "kind"), expected);
 }
 
 #[test]
@@ -172,7 +173,7 @@ fn the_workload_keeps_its_memory_and_reaches_its_final_check() {
     harness
         .app(IDLE, &format!("tmpfs: [/tmp], {TEMPLATES}"))
         .beside(&format!("{BYSTANDER}, healthcheck: {{test: ':'}}"));
-    let evidence = harness.hunt(&["--runs=8"], 0)["evidence"].take();
+    let evidence = harness.hunt(&["--runs=8"], NOTHING_FOUND)["evidence"].take();
     assert_eq!(evidence["with-final-checks"], 8);
     assert!(evidence["gaps"].to_string().contains("spared-workload"), "{evidence}");
     harness.expect(&KILL.replace("'app'", "'all', max-down = 'any'"), 0, "").expect(KILL, 4, "final checks");
@@ -213,7 +214,7 @@ fn a_store_with_its_own_templates_gets_power_losses_and_final_checks() {
     assert!(report.contains(&FAILED.replace("violated", "found")), "{report}");
     harness.command("serial_driver_a", "sleep 4");
     harness.command("finally_b", "true");
-    let alone = harness.app(IDLE, TEMPLATES).hunt(&["--runs=4"], 0);
+    let alone = harness.app(IDLE, TEMPLATES).hunt(&["--runs=4"], NOTHING_FOUND);
     assert!(alone["evidence"]["with-final-checks"].as_u64() >= Some(3), "{alone}");
     // An `eventually_` command must not replace it in every run that has a crash.
     harness.command("eventually_c", "true");

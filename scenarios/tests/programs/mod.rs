@@ -32,6 +32,7 @@ mod engines;
 mod evidence;
 mod exec;
 mod executions;
+pub(crate) mod exit_codes;
 mod fixes;
 mod gates;
 mod generator;

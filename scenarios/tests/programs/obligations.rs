@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
@@ -41,7 +42,7 @@ fn a_store_without_a_disk_tolerates_no_crash_site() {
     let project = Project::new("api", "no-disk");
     let hunt = |mode: &str, setting: &str| {
         file(&project.0, "s.toml", &(store(mode, &format!("{ADD}\n{READ}\n{setting}")) + STOPS));
-        project.expect(&["hunt", "s.toml", "--from=0", "--runs=24", "--report=hunt.md"], 0)
+        project.expect(&["hunt", "s.toml", "--from=0", "--runs=24", "--report=hunt.md"], NOTHING_FOUND)
     };
     let in_memory = hunt("in-memory", "durable-within = '5min'");
     assert_has(

@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
+use super::exit_codes::{NOTHING_FOUND, assert_exit};
 use crate::common::{file, folder};
 use crate::programs::project::Project;
 use crate::programs::{STORE, forgetful};
@@ -34,7 +35,7 @@ fn emit(record: &Value) -> String {
 
 pub(super) fn hunt(project: &Project, args: &[&str], code: i32) -> Value {
     let output = project.command(&[&["hunt", "s.toml", "--from=0", "--format=json"], args].concat());
-    assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
+    assert_exit(output.code, code, &format!("{}{}", output.stdout, output.stderr));
     assert!(!output.stderr.contains("warning"), "{}", output.stderr);
     serde_json::from_str(&output.stdout).expect("JSON")
 }
@@ -138,8 +139,12 @@ fn a_guided_hunt_interrupts_the_work_that_a_log_line_announces() {
     file(&project.0, "s.toml", &(SCRIPT.replace("10s", "3s") + UNAIMED_KILLS));
     hunt(&project, &["--strategy=auto", "--runs=28"], 0);
     // Resuming repeats no run of the corpus.
-    hunt(&project, &["--strategy=guided", "--runs=11"], 0);
-    assert_eq!(hunt(&project, &["--strategy=guided", "--runs=12"], 0)["speed"]["executions"], 2, "one is the probe");
+    hunt(&project, &["--strategy=guided", "--runs=11"], NOTHING_FOUND);
+    assert_eq!(
+        hunt(&project, &["--strategy=guided", "--runs=12"], NOTHING_FOUND)["speed"]["executions"],
+        2,
+        "one is the probe"
+    );
     hunt(&project, &["--strategy=guided", "--runs=28"], 1);
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, machines_with};
 use crate::common::{file, folder};
 
@@ -195,7 +196,7 @@ fn a_hunt_kills_and_terminates_services() {
         let spared = text
             .replacen("role =", "faults = ['crash', 'network']\nlog.never.panic = 'panic'\nrole =", 1)
             .replace("test.during", "test.after");
-        project.expect(&["hunt", &file(&project.0, "t.toml", &spared), "--from=0", "--runs=2"], 0);
+        project.expect(&["hunt", &file(&project.0, "t.toml", &spared), "--from=0", "--runs=2"], NOTHING_FOUND);
     }
 }
 

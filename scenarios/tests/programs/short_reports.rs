@@ -25,14 +25,31 @@ fn a_suspect_is_named_and_its_finding_appears_once() {
 }
 
 #[test]
-fn an_unfinished_list_passes_but_says_so_last() {
-    let (project, scenario) = (Project::new("suite", "short-unfinished"), library("has-broken-test"));
-    let report = hunt(&project, &scenario, "--runs=2", 0);
+fn an_unfinished_list_is_no_pass_until_the_hunt_has_resumed_and_finished_it() {
+    let (project, scenario) = (Project::new("suite", "short-unfinished"), library("correct"));
+    let report = hunt(&project, &scenario, "--runs=2 --junit=j.xml", 3);
     assert!(report.ends_with(" of 4 lost responses tried\n") && !report.contains("held"), "{report}");
-    assert_has(&report, &["nothing found in 2 runs; only", "not tested the test `is broken` fails without faults"]);
-    let full = project.expect(&["hunt", "s.toml", "--out=out", "--runs=2"], 0);
+    assert_has(&report, &["To finish, repeat the command", "inconclusive: nothing found in 2 runs; only"]);
+    let junit = std::fs::read_to_string(project.0.join("j.xml")).expect("a report");
+    assert_has(&junit, &["message=\"inconclusive: nothing found in 2 runs"]);
+    let full = project.expect(&["hunt", "s.toml", "--out=out", "--runs=2"], 3);
     assert!(full.contains("\nunfinished ") && !full.contains("held"), "{full}");
     assert!(hunt(&project, &scenario, "--runs=9", 0).ends_with("\nnothing found in 4 runs\n"));
+}
+
+#[test]
+fn a_test_that_fails_without_faults_prevents_a_pass_even_beside_a_finding_to_review() {
+    for (index, tests) in
+        ["t sets 'post /set/a?1'", "t swallows 'TRIES=1 post /add/a >said; [ $? = 0 ]'"].iter().enumerate()
+    {
+        let project = suite_verdicts::project(&format!("short-excluded-{index}"), &[tests, "t broken false"]);
+        let report = hunt(&project, &suite_verdicts::without("patterns"), "--runs=9", 4);
+        assert_has(
+            &report,
+            &["not tested the test `broken` fails without faults", "some tests were excluded: nothing found"],
+        );
+        assert_eq!(report.contains("(1 to review)"), index == 1, "{report}");
+    }
 }
 
 #[test]

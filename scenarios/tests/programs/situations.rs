@@ -2,6 +2,7 @@
 //!
 //! `situations.c` serves the patterns whose mistakes in `patterns.rs` other faults expose too.
 
+use super::exit_codes::NOTHING_FOUND;
 use super::patterns::{CLUSTER_CASES, SERVICE_CASES, System};
 use super::project::Project;
 use super::suites::hunt;
@@ -130,7 +131,7 @@ groups.worker = { role = 'service', command = './ledger worker', depends-on.stor
 fn outages_avoid_idle_spares_and_a_gap_names_expendable() {
     let project = Project::new("ledger", "spares");
     for (key, has_gap) in [("", true), ("expendable = ['store']", false)] {
-        let hunted = hunt(&project, &format!("{SPARES}{key}"), "--from=0 --runs=1", 0);
+        let hunted = hunt(&project, &format!("{SPARES}{key}"), "--from=0 --runs=1", NOTHING_FOUND);
         let patterns = hunted["scenarios"][0]["patterns"].as_array().expect("a list");
         let target =
             |name: &str| patterns.iter().find(|one| one["name"] == name).and_then(|one| one["target"].as_str());

@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::compiler::{STRICT, compile};
+use super::exit_codes::assert_exit;
 use crate::common::{self, file, folder};
 
 const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\nduration = '20s'\n[program]\ncompose = 'compose.yaml'\n";
@@ -60,7 +61,7 @@ impl Services {
 pub(super) fn report(command: &mut Command, code: i32) -> String {
     let output = command.output().expect("the program runs");
     let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
-    assert_eq!(output.status.code(), Some(code), "{command:?}\n{text}");
+    assert_exit(output.status.code(), code, &format!("{command:?}\n{text}"));
     text
 }
 

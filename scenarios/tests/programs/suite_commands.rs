@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::time::Duration;
 
+use super::exit_codes::{NOTHING_FOUND, assert_exit};
 use super::project::{Project, assert_has, case_of};
 use super::suite_marks::output;
 use super::suite_verdicts::{SUITE, project, without, write_tests};
@@ -26,7 +27,7 @@ fn run(project: &Project, directory: &str, args: &[&str], code: i32) -> String {
     command.current_dir(project.0.join(directory)).env("API_KEY", "kxfyazcqew").env("HOME", project.0.join("home"));
     let output = command.output().expect("the program runs");
     let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
-    assert_eq!(output.status.code(), Some(code), "{text}");
+    assert_exit(output.status.code(), code, &text);
     text
 }
 
@@ -104,7 +105,12 @@ fn the_repository_and_the_home_directory_are_writable_copies() {
         root.display()
     );
     file(&root, "backend/test.sh", &script);
-    let report = run(&project, "repository/backend", &["test", "--services=api", "--runs=2", "--", "sh", "test.sh"], 0);
+    let report = run(
+        &project,
+        "repository/backend",
+        &["test", "--services=api", "--runs=2", "--", "sh", "test.sh"],
+        NOTHING_FOUND,
+    );
     assert_has(&report, &["running the suite without faults", "1 of 1 lost response tried"]);
     assert_eq!(fs::read_to_string(project.0.join("home/tool")).unwrap(), "old");
 }
@@ -114,7 +120,10 @@ fn the_setup_precedes_the_faults_and_its_failure_is_no_verdict() {
     let project = project("setup", &["t reads 'test -e built && is seeded 1'", PASSES]);
     compose(&project.0, API);
     let test = |setup, code| run(&project, ".", &["test", "--runs=2", "--setup", setup, "--", "sh", "tests.sh"], code);
-    assert_has(&test("touch built && ./counter POST /add/seeded", 0), &["2 of 2 tests passed", "1 of 1 lost response"]);
+    assert_has(
+        &test("touch built && ./counter POST /add/seeded", NOTHING_FOUND),
+        &["2 of 2 tests passed", "1 of 1 lost response"],
+    );
     assert_has(&test("echo no such table; exit 7", 3), &["setup", "no such table"]);
 }
 
@@ -128,7 +137,7 @@ fn published_ports_work_in_all_of_their_forms() {
     ] {
         let project = project("ports", &[&format!("export {variables}"), PASSES]);
         compose(&project.0, &API.replace("ports: ['8080:8080']", service));
-        assert_has(&run(&project, ".", &["test", "--runs=2", "--", "sh", "tests.sh"], 0), &["1 tolerated"]);
+        assert_has(&run(&project, ".", &["test", "--runs=2", "--", "sh", "tests.sh"], NOTHING_FOUND), &["1 tolerated"]);
     }
     let project = project("ports", &[PASSES]);
     compose(&project.0, &API.replace(":8080", ":81"));
@@ -184,9 +193,9 @@ fn the_tests_replace_the_command_of_a_service_that_only_runs_tests() {
         let line = format!("test --from=0 --runs=2 {options} -- /counter POST /set/a?1");
         run(&project, ".", &Vec::from_iter(line.split(' ')), code)
     };
-    test("--service=a-runner", 0);
+    test("--service=a-runner", NOTHING_FOUND);
     assert_has(&test("--service=a-runner --start-service", 2), &["`/absent` does not exist"]);
-    test("--service=api --omit=a-runner", 0);
+    test("--service=api --omit=a-runner", NOTHING_FOUND);
     let scenario = without("patterns");
     assert_has(&project.run(&scenario.replace("suite =", "replace-service = true\nsuite ="), 2), &["a Compose file"]);
     assert_has(&project.run(&scenario.replace("role =", "nodes = 0\nrole ="), 2), &["can have no nodes"]);

@@ -151,9 +151,24 @@ fn the_exit_status_overrules_the_output() {
     assert_has(&report(&marks, &without("patterns"), "20", 0), &["none failed, 2 tolerated"]);
     let crash = project("crash", &[OPENS, "kill -SEGV $$", CLOSES]);
     assert_has(
-        &report(&crash, &without("patterns"), "20", 0),
+        &report(&crash, &without("patterns"), "20", 4),
         &["it fails without faults, but reports no failed test"],
     );
+}
+
+#[test]
+fn the_first_attempt_of_a_test_decides() {
+    let attempts = |pass: &str, retry: &str| {
+        format!("post /set/c?1; echo 't.py::opens PASSED'; post /add/b; is b 1 || echo '{retry}'; echo '{pass}'")
+    };
+    for (name, tests, subject) in [
+        ("rerun", attempts("t.py::adds PASSED", "t.py::adds RERUN"), "the test `t.py::adds`"),
+        ("flakes", attempts("done", "Tests run: 2, Failures: 0, Errors: 0, Skipped: 0, Flakes: 1"), "the suite"),
+    ] {
+        let hunted = hunt(&project(name, &[&tests]), &without("patterns"), "--from=0 --runs=20", 1);
+        let expected = format!("command/suite: {subject} fails when the response to `POST /add/b` is lost");
+        assert_eq!(findings(&hunted), [expected]);
+    }
 }
 
 #[test]
@@ -173,7 +188,7 @@ fn a_flaky_test_is_named_with_a_seed_that_fails_it() {
 #[test]
 fn a_suspect_is_confirmed_next_and_is_inconclusive_until_then() {
     let project = project("suspect", &["t charges 'post /add/b && is b 1'"]);
-    assert_has(&report(&project, SUITE, "2", 3), &["1 to confirm", "confirm 1 suspected failure"]);
+    assert_has(&report(&project, SUITE, "2", 3), &["1 to confirm", "with a budget for about"]);
     assert_has(&report(&project, SUITE, "3", 1), &["1 of 1 lost response tried, 1 failed"]);
 }
 

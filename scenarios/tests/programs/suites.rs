@@ -10,6 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, assert_has, case_of};
 use crate::common::{file, folder};
 
@@ -134,7 +135,7 @@ fn ci_omits_payloads_unless_they_are_requested() {
 
 #[test]
 fn an_error_that_reaches_the_test_is_counted_and_is_no_violation() {
-    let text = report(&Project::new("suite", "correct"), &library("has-broken-test"), 0);
+    let text = report(&Project::new("suite", "correct"), &library("has-broken-test"), 4);
     let expected = [
         "without faults: 4 of 5 tests passed",
         "the test `is broken` fails without faults (expected 9, got 1); it is excluded",
@@ -279,7 +280,8 @@ fn a_hunt_of_services_loses_the_response_to_each_write() {
     let hunted = hunt(&project, &scenario("resends"), "--from=0 --runs=30 --fail-fast", 1);
     let case = fs::read_to_string(project.0.join(case_of(&hunted["found"][0]))).expect("the case is saved");
     assert!(case.contains("request = \"INCR\""), "{case}");
-    let text = project.expect(&["hunt", &file(&project.0, "s.toml", &scenario("")), "--from=0", "--runs=30"], 0);
+    let text =
+        project.expect(&["hunt", &file(&project.0, "s.toml", &scenario("")), "--from=0", "--runs=30"], NOTHING_FOUND);
     // The test has ended before the faults of all other runs, so only these runs give a pass.
     assert_has(&text, &["4 of 4 lost responses tried, none failed, 4 tolerated", "nothing found"]);
 }

@@ -5,6 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, machines_with};
 use crate::common::{file, folder};
 
@@ -61,7 +62,7 @@ fn programs_run_without_a_workload() {
     assert_has(&project.run(IDLE, 0), &["neither clients nor test commands"]);
     assert!(!project.expect(&["run", "s.toml", "--format=json"], 0).contains("linearizability"));
     assert!(!project.expect(&["trace", "s.toml", "--seed=0", "--as=json"], 0).contains("\"ask\""));
-    project.expect(&["hunt", "s.toml", "--runs=2"], 0);
+    project.expect(&["hunt", "s.toml", "--runs=2"], NOTHING_FOUND);
     let crashes = IDLE.replace("sleep 1000", "./once")
         + "[[fault]]\ncrash = { node = 'n1', at = '50ms', for = '10ms', max-down = 'any' }";
     file(&project.0, "s.toml", &crashes);

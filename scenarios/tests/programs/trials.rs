@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compiler::compile;
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, assert_has, case_of};
 use super::rebuilds::edit;
 use crate::common::{file, folder};
@@ -33,7 +34,7 @@ fn orders(project: &Project, bug: u8, pause: &str) {
 #[test]
 #[ignore = "nightly"]
 fn the_recovery_is_tested_after_an_excused_failure() {
-    for (bug, code, result) in [(0, 0, "tolerated"), (7, 1, "failed")] {
+    for (bug, code, result) in [(0, NOTHING_FOUND, "tolerated"), (7, 1, "failed")] {
         let project = Project(folder(&format!("programs-trials-recovery-{bug}")));
         orders(&project, bug, "800000");
         let hunted = project.json("hunt s.toml --from=0 --runs=40 --fail-fast", code);

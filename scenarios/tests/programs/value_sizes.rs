@@ -1,5 +1,6 @@
 //! Large values that a server damages or refuses.
 
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
@@ -39,7 +40,7 @@ fn a_hunt_reports_the_sizes_that_it_omits() {
     let hunt = |limit: u32| {
         let write = format!("[ ${{#1}} -le {limit} ] || {{ echo too long; exit 1; }}; {WRITE}");
         let project = project("omitted", &write, "cat");
-        project.expect(&["hunt", &file(&project.0, "s.toml", STORE), "--runs=1", "--from=5"], 0)
+        project.expect(&["hunt", &file(&project.0, "s.toml", STORE), "--runs=1", "--from=5"], NOTHING_FOUND)
     };
     assert_has(&hunt(100), &["large values, because 2048 bytes fail without faults", "too long", "value-size = 2048"]);
     assert_has(&hunt(4000), &["values above 2048 bytes, because 32768 bytes fail without faults"]);

@@ -7,7 +7,6 @@ use super::finding::WIDTH;
 use super::{is_to_review, sentence, unusable_runs};
 use crate::program::line_width;
 use crate::results::evidence::{Evidence, NO_EFFECTIVE_FAULT, UNFINISHED_LIST};
-use crate::results::exit::Exit;
 use crate::results::hunt::{Hunted, HuntedScenario};
 use crate::results::hunt_details::{HuntDetails, ListProgress};
 use crate::text::cells::{faint, labelled, plain};
@@ -156,8 +155,8 @@ fn remarks(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
             let is_shown = match gap.kind.as_str() {
                 // It describes only the passing runs.
                 NO_EFFECTIVE_FAULT if scenario.finding > 0 => false,
+                UNFINISHED_LIST => details.remaining_runs == 0,
                 _ if gap.prevents_pass => true,
-                UNFINISHED_LIST => details.shortfall().is_none(),
                 // Generated faults always leave some runs without service.
                 "incomplete-workload" => !is_usual(EvidenceCounter::WorkloadCompleted),
                 kind => !ROUTINE_GAPS.contains(&kind),
@@ -203,11 +202,13 @@ fn next_step(hunted: &Hunted, details: &HuntDetails) -> String {
     let rest = match (details.remaining_runs, details.remaining_time) {
         (0, _) if hunted.interrupted => "The same command resumes the hunt. ".to_owned(),
         (0, _) => String::new(),
-        (runs, None) => format!("Resume the hunt for about {}. ", counted(runs, "more run")),
+        (runs, None) => {
+            format!("To finish, repeat the command with a budget for about {}. ", counted(runs, "more run"))
+        }
         (runs, Some(time)) => {
             let seconds = time.as_nanos() / 1_000_000_000 + 1;
             let time = long_span(Span::secs(seconds.next_multiple_of(if seconds < 60 { 10 } else { 60 })));
-            format!("Resume the hunt for about {} ({time}). ", counted(runs, "more run"))
+            format!("To finish, repeat the command with a budget for about {} ({time}). ", counted(runs, "more run"))
         }
     };
     format!("{rest}`--details` shows more.")
@@ -216,12 +217,6 @@ fn next_step(hunted: &Hunted, details: &HuntDetails) -> String {
 /// Returns the last line. It is never wrapped, because scripts and people read it alone.
 fn result(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
     let (tint, found) = sentence(hunted);
-    let (tint, prefix) = match hunted.exit() {
-        Exit::Nondeterministic => (Tint::Bad, "nondeterministic: "),
-        Exit::Inconclusive => (Tint::Doubtful, "inconclusive: "),
-        Exit::NothingTested if tint == Tint::Good => (Tint::Doubtful, "nothing tested: "),
-        _ if tint == Tint::Good && !details.caveats().is_empty() => (Tint::Doubtful, ""),
-        _ => (tint, ""),
-    };
-    style.paint(tint, &format!("{prefix}{found} in {}{}", counted(hunted.runs(), "run"), details.caveats()))
+    let tint = if tint == Tint::Good && !details.caveats().is_empty() { Tint::Doubtful } else { tint };
+    style.paint(tint, &format!("{found} in {}{}", counted(hunted.runs(), "run"), details.caveats()))
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use crate::sweep::shards::Shard;
 use shaketable_reports::{
     Canary, FindingDetails, First, HuntDetails, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split,
-    command, counted,
+    command,
 };
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::time::Span;
@@ -17,7 +17,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::input::selection::Selection;
 use crate::scenario::{Scenario, Strategy};
-use crate::search::hunt::{self, Clock, Evidence, State, Waivers};
+use crate::search::hunt::{self, Clock, Evidence, State};
 use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
 
 /// The time for pages after an interrupt. Those of programs are then written only from the cache.
@@ -53,8 +53,7 @@ pub(super) fn span(time: Duration) -> Span {
 /// `threads` is given if the time for the rest of a list should be estimated.
 pub(super) fn grounds(
     scenarios: &[Scenario],
-    (state, waivers): (&State, &Waivers),
-    base: u64,
+    state: &State,
     shard: Shard,
     clocks: &[Clock],
     stopped_shards: &[Shard],
@@ -93,8 +92,7 @@ pub(super) fn grounds(
             timed: clock.runs,
             busy: span(clock.busy),
             exceeded: notice(&lane.exceeded),
-            inconclusive: notice(&lane.inconclusive)
-                .or_else(|| unconfirmed(scenario, lane, waivers.leave_failure(state), base)),
+            inconclusive: notice(&lane.inconclusive),
             wavering: lane.wavering.as_ref().map(wavering),
         }
     };
@@ -125,16 +123,6 @@ pub(super) fn add_lists(
         time = time.and_then(|sum| sum.checked_add(own()?));
     }
     details.remaining_time = time.map(span);
-}
-
-/// A test that has failed in a screening may show a bug, so a hunt cannot pass before it knows.
-fn unconfirmed(scenario: &Scenario, lane: &hunt::Lane, has_failed: bool, base: u64) -> Option<Notice> {
-    let count = lane.requests.unconfirmed() as u64;
-    (count > 0 && scenario.has_suite() && !has_failed).then(|| Notice {
-        seeds: 1,
-        first: hunt::list_seed(base).0,
-        why: format!("the hunt has ended before it could confirm {}; resume it", counted(count, "suspected failure")),
-    })
 }
 
 /// Returns the canaries of the protocols that have been run.

@@ -143,15 +143,7 @@ pub(super) fn run(
         folder: folder.display().to_string(),
         interrupted: runner.is_interrupted(),
         elapsed: span(began.elapsed()),
-        grounds: grounds(
-            &scenarios,
-            (&state, &limits.waivers),
-            store.base,
-            store.part(),
-            &clocks,
-            &stopped_shards,
-            timed_threads,
-        ),
+        grounds: grounds(&scenarios, &state, store.part(), &clocks, &stopped_shards, timed_threads),
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
     };

@@ -21,7 +21,6 @@ use super::requests::RequestList;
 use super::scheduling::TURN;
 use super::sites::SitePass;
 use super::sources::{Repeat, list_seed};
-use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::{Abort, Outcome};
@@ -156,16 +155,14 @@ impl<'a> Hunt<'a> {
         Ok(())
     }
 
-    /// Does the run without faults, and counts it if it fails. That of a suite always counts,
+    /// Does the run without faults, and counts it unless it passes. That of a suite always counts,
     /// because it has the results of the tests.
     fn check_setup(&mut self, runner: Runner<'_>, one: &PreparedRun<'a>) -> Result<(), Cancelled> {
         let (lane, finished) = (one.lane, one.attempt(runner)?);
         let verdict = &finished.attempt.run.verdict;
         let Verdict::Violation(violation) = verdict else {
-            // The first run would only repeat a start-up that has failed.
-            let Attempt { run, abort, .. } = &finished.attempt;
-            let cannot_start = *abort == Some(Abort::CannotSimulate) && run.end == Instant::ZERO;
-            return if one.scenario.has_suite() || cannot_start {
+            // Without a verdict, it yields no list, so the hunt must not pass.
+            return if one.scenario.has_suite() || matches!(verdict, Verdict::Inconclusive(_)) {
                 self.take(runner, one.clone(), finished)
             } else {
                 Ok(())

@@ -88,7 +88,6 @@ pub(crate) use build::Build;
 pub(crate) use examples::Branches;
 pub(crate) use merge::{Merged, shard_folder};
 pub(crate) use recall::{check_readable, lost_failure, recall};
-pub(crate) use sources::list_seed;
 pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, Split, State, takes_canaries};
 pub(crate) use store::{Earlier, Identity, Store};
 pub(crate) use waivers::Waivers;

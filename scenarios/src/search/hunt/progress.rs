@@ -146,7 +146,7 @@ impl Lane {
             let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
             let time =
                 time.map_or(String::new(), |time| format!(" ({})", shown((time.as_secs() + 1).next_multiple_of(10))));
-            let remedy = format!("resume the hunt for about {}{time}", counted(runs, "more run"));
+            let remedy = format!("repeat the command with a budget for about {}{time}", counted(runs, "more run"));
             add(
                 RemarkClass::Gap,
                 "unfinished-list",

@@ -36,8 +36,10 @@ fn result(system: &System, line: &str) -> Value {
     };
     let scenario = &all["scenarios"][0];
     let failures = [&scenario["violations"], &all["found"]].into_iter().filter_map(Value::as_array).flatten();
+    // These hunts are samples, so their lists are unfinished.
+    let is_cut_short = output.status.code() == Some(3) && all["found"].is_array() && scenario["inconclusive"].is_null();
     json!({
-        "exit": output.status.code(),
+        "exit": if is_cut_short { Some(0) } else { output.status.code() },
         "failures": failures.map(|failure| [&failure["signature"], &failure["digest"]]).collect::<Vec<_>>(),
         "events": scenario["coverage"]["events"],
         "evidence": scenario["evidence"],

@@ -29,7 +29,7 @@ fn replay_rebuilds(bug: &Bug, is_shrunk: bool) -> (Vec<String>, bool) {
     // A hunt resumes, so these steps end it soon after its first failure.
     let hunt =
         |runs: u32| project.command(&["hunt", "s.toml", "--from", &from, "--runs", &runs.to_string(), "--out=out"]);
-    assert!((20..=2000).step_by(20).any(|runs| hunt(runs).code != Some(0)), "{} was not found", bug.name);
+    assert!((20..=2000).step_by(20).any(|runs| hunt(runs).code == Some(1)), "{} was not found", bug.name);
     super::take_case(&project);
     if is_shrunk {
         project.command(&["shrink", CASE, "--runs=60", "--to=shrunk.toml"]);

@@ -86,6 +86,14 @@ impl Examination<'_> {
         plan
     }
 
+    /// Reports tests that cannot be judged, which prevents a pass. A saved case is only about its
+    /// own test.
+    pub(super) fn report_exclusion(&mut self, kind: &str, reason: &str, remedy: &str) {
+        if !self.run_control.is_saved_case {
+            self.remark(RemarkClass::Gap, kind, reason, remedy);
+        }
+    }
+
     /// Executes the run without faults. If it is unusable, this run gets no verdict.
     pub(super) fn suite_baseline(&mut self) -> Result<Option<(Attempt, RequestLog)>, Cancelled> {
         let control = self.execute(self.baseline_plan(), self.args())?;
@@ -150,8 +158,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
 fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start, flaky: &[Test]) {
     if let Some(why) = &attempt.expiry {
         let reason = format!("the last tests, because the suite is killed even without faults: {why}");
-        run.remark(
-            RemarkClass::Gap,
+        run.report_exclusion(
             "unfinished-suite",
             &reason,
             "omit the test that hangs, or set `within` in [program.test]",
@@ -160,7 +167,7 @@ fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start, f
         let message = attempt.failure(&Test::Whole).message().map_or(String::new(), |message| format!(" ({message})"));
         let reason =
             format!("a part of the suite, because it fails without faults, but reports no failed test{message}");
-        run.remark(RemarkClass::Gap, "unfinished-suite", &reason, "`replay` shows the output of the suite");
+        run.report_exclusion("unfinished-suite", &reason, "`replay` shows the output of the suite");
     }
     if attempt.results.is_empty() {
         let remedy = "its writes take a run each; if it has a runner, `-v` or a TAP reporter may name each test";
@@ -184,7 +191,7 @@ fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start, f
             last_failures - 1,
             subject(&attempt.titled(&failed[first]))
         );
-        run.remark(RemarkClass::Gap, "excluded-test", &reason, "omit that test if it ends the suite");
+        run.report_exclusion("excluded-test", &reason, "omit that test if it ends the suite");
         failed.truncate(first + 1);
     }
     failed.retain(|test| !flaky.contains(&attempt.titled(test)));
@@ -194,11 +201,11 @@ fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start, f
         let is_last =
             attempt.results.last().is_some_and(|last| matches!(test, Test::Named(name) if *name == last.name));
         let others = if is_last { ", as are any later tests if the runner stops at a failure" } else { "" };
-        run.remark(RemarkClass::Gap, "excluded-test", &reason, &format!("it is excluded{others}"));
+        run.report_exclusion("excluded-test", &reason, &format!("it is excluded{others}, so repair or omit it"));
     }
     if let more @ 1.. = failed.len().saturating_sub(MAX_LISTED) {
         let reason = format!("{} failed without faults", counted(more as u64, "more test"));
-        run.remark(RemarkClass::Gap, "excluded-test", &reason, "`replay` shows the output of the suite");
+        run.report_exclusion("excluded-test", &reason, "`replay` shows the output of the suite");
     }
 }
 

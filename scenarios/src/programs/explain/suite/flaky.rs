@@ -1,7 +1,6 @@
 //! Finds and reports the tests whose result varies between seeds without any fault.
 
 use shaketable_reports::command;
-use shaketable_sim::protocol::internal::RemarkClass;
 use shaketable_sim::rng::Seed;
 use shaketable_verdicts::suite::{Baseline, Status, Test};
 
@@ -81,6 +80,6 @@ impl Examination<'_> {
 
     pub(super) fn report_flaky(&mut self, test: &Test, seed: Seed) {
         let (reason, remedy) = self.describe_flaky(test, seed);
-        self.remark(RemarkClass::Gap, "flaky-test", &reason, &remedy);
+        self.report_exclusion("flaky-test", &reason, &remedy);
     }
 }

@@ -120,7 +120,7 @@ impl<'a> Counted<'a> {
 
 /// Returns the seed of the run without faults, and of the trials that repeat it. It is one whose
 /// clients read all data back right after a fault.
-pub(crate) fn list_seed(base: u64) -> Seed {
+pub(super) fn list_seed(base: u64) -> Seed {
     Seed(base - base % BLOCK as u64)
 }
 
