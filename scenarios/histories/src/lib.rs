@@ -192,12 +192,11 @@ fn check_loaded(
             found.levels = vec![Finding { level: found.asked, verdict: Judged::untested(why) }];
             found.strongest.clear();
         }
-        (Judged::Holds { .. }, _) => judged.notes.extend(evidence::note(model, &history)),
         (Judged::Violated(_), _) => judged.notes.extend(notes::hints(model, &history, found)),
         (Judged::Undecided { .. }, _) if bytes < how.options.budget.bytes => {
             judged.notes.push(format!("the available memory limited the search to {} MB", bytes / 1_000_000));
         }
-        (Judged::Undecided { .. }, _) => {}
+        (Judged::Holds { .. } | Judged::Undecided { .. }, _) => {}
     }
     Ok(judged)
 }

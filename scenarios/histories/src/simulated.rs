@@ -132,7 +132,8 @@ fn findings(history: &History<AnyService>, plan: &Plan) -> Result<(Findings, Vec
         so_far: &|_| {},
     };
     let mut found = models::judge_level(model, &recorded, &options).map_err(first)?;
-    if let Some(why) = evidence::untested(model, &recorded) {
+    // A sweep judges the evidence for objects over all of its runs.
+    if let Some(why) = evidence::untested(model, &recorded).filter(|_| model.levels[0] != LINEARIZABLE) {
         let verdict = Judged::untested(&why);
         found.levels.iter_mut().for_each(|finding| finding.verdict = verdict.clone());
     }

@@ -18,9 +18,9 @@ fn a_failed_cas_did_not_take_effect_in_any_format() {
             (log.replace(" :", ",:"), "--input log", 0, "3 operations"),
             (log.into(), "--strict-cas", 1, "cas [2 1] → differs"),
             (log.replace(":fail :cas [2 1]", ":fail :cas [2 1] :refused"), "--strict-cas", 0, "3 operations"),
-            (maps.clone(), "", 0, "2 operations"),
-            (format!("{before}\"fail\"{after}"), "", 0, "2 operations"),
-            (table.into(), "", 0, "2 operations"),
+            (maps.clone(), "", 4, "2 operations"),
+            (format!("{before}\"fail\"{after}"), "", 4, "2 operations"),
+            (table.into(), "", 4, "2 operations"),
             (maps, "--strict-cas", 2, "`--strict-cas` applies only to Jepsen logs"),
         ],
     );

@@ -40,7 +40,7 @@ fn a_history_that_exceeds_the_available_memory_is_refused_sampled() {
     {
         assert_limited(name, ("", body, count), 2, "does not fit in the available memory");
     }
-    assert_limited("recorded-small", ("", &write, 2), 0, "20,000 operations");
+    assert_limited("recorded-small", ("", &write, 2), 4, "20,000 operations");
 }
 
 #[test]

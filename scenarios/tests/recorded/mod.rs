@@ -104,7 +104,14 @@ fn a_history_without_results_is_not_a_pass() {
             (go(&[("'Op':'put','Value':'a'", down), ("'Op':'get'", down)]), "", 4, "2 with an unknown outcome"),
             (transfer.into(), "", 4, "no `read` completed"),
             (assign.into(), "", 4, "no `send` or `poll` or `txn` completed"),
-            ("0 :invoke :write 1\n0 :ok :write 1".into(), "", 0, "no result was checked"),
+            ("0 :invoke :write 1\n0 :ok :write 1".into(), "", 4, "no `read` completed"),
+            (
+                "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil".into(),
+                "--level causal",
+                4,
+                "no `read` completed",
+            ),
+            ("0 :invoke :enqueue 1\n0 :ok :enqueue 1".into(), "--model queue", 4, "no `dequeue` completed"),
             ("0 :invoke :cas 1".into(), "", 2, "invalid argument"),
         ],
     );
@@ -131,7 +138,7 @@ fn a_field_that_may_hold_a_value_is_used_or_named() {
             (json(&[("write", "'value':1,'zone':1", ""), ("read", "", "'zone':1")]), "", 1, "fields: `zone` (line 1)"),
             (json(&[("write", "'object':1,'Value':1", ""), ("read", "'object':2", "")]), "", 0, "2 keys"),
             (json(&[("acquire", "'zone':1", ""), ("release", "'zone':1", "")]), "", 0, "ignored fields: `zone`"),
-            ("0 :invoke :write x 1\n0 :ok :write".into(), "", 0, "ignored fields: `text after the value`"),
+            ("0 :invoke :write x 1\n0 :ok :write".into(), "", 4, "ignored fields: `text after the value`"),
             (table("got", "1"), "", 2, "may be in `got`"),
             ("client,op,data,start,end\na,write,1,1,2".into(), "", 2, "unrecognised: `data`"),
         ],
@@ -148,17 +155,17 @@ fn an_error_is_used_or_named() {
     assert_all(
         "recorded-errors",
         &[
-            (json(&[write, ("read", "", "'error':'timeout'")]), "", 0, "unknown: `error` is \"timeout\" at line 4"),
+            (json(&[write, ("read", "", "'error':'timeout'")]), "", 4, "unknown: `error` is \"timeout\" at line 4"),
             (json(&[write, ("read", "", "'value':2,'error':'slow'")]), "", 1, "counts as completed, despite"),
             (edn(&[("write", ":value 1", ""), ("read", "", ":error :not-found")]), "", 1, "read → nil"),
             (table("Key not found"), "", 1, "read → nil"),
-            ("0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read\n1 :ok :read nil :timeout".into(), "", 0, ":timeout"),
+            ("0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read\n1 :ok :read nil :timeout".into(), "", 4, ":timeout"),
             ("process,type,f,value,status\n0,invoke,write,1,\n0,ok,write,1,timeout".into(), "", 4, "1 with an unknown"),
             (table("<nil>"), "", 1, "read → nil"),
-            (table("leader not found"), "", 0, "`Error` is"),
+            (table("leader not found"), "", 4, "`Error` is"),
             (go(&[put, ("'Op':'get'", "'Value':0,'Err':'ErrNoKey'")]), "", 1, "get → nil"),
-            (go(&[put, ("'Op':'get'", "'Value':0,'Err':{}")]), "", 0, "`Err` is {}"),
-            (go(&[put, ("'Op':'get'", "'Value':0,'TimedOut':true")]), "", 0, "`TimedOut` is true"),
+            (go(&[put, ("'Op':'get'", "'Value':0,'Err':{}")]), "", 4, "`Err` is {}"),
+            (go(&[put, ("'Op':'get'", "'Value':0,'TimedOut':true")]), "", 4, "`TimedOut` is true"),
             (go(&[(put.0, "'Ok':false"), ("'Op':'get'", "'Found':false")]), "", 0, "`Ok` is false"),
         ],
     );
@@ -178,7 +185,7 @@ fn zero_values_of_go_are_not_results() {
             (go(&[put, get("'Value':0,'Exists':true")]), "", 1, "get → 0"),
             (go(&[("'Op':'add','Value':2", "'Value':0"), ("'Op':'read'", "'Value':2")]), "", 0, "counter"),
             (json(&[("write", "'value':1", "'value':0"), ("read", "'value':0", "'value':1")]), "", 0, "register"),
-            (rounded, "", 0, "2 operations"),
+            (rounded, "", 4, "2 operations"),
         ],
     );
 }
@@ -191,12 +198,12 @@ fn operations_can_be_renamed_in_every_format() {
         "recorded-rename",
         &[
             (json(&[("set", "'value':1", "'f':'set'"), ("Fetch", "", "'value':2")]), names, 1, "read → 2"),
-            (edn(&[("set", ":value 1", "")]) + "{:process 1 :type :invoke :f 7}", names, 0, "register"),
+            (edn(&[("set", ":value 1", "")]) + "{:process 1 :type :invoke :f 7}", names, 4, "register"),
             ("client,op,value,start,end\na,SET,1,1,2\nb,Fetch,2,3,4".into(), names, 1, "read → 2"),
             (log.into(), &format!("{names} --strict-cas"), 1, "cas [1 2] → differs"),
             (go(&[("'Op':false,'Value':1", ""), ("'Op':true", "")]), "--rename false=write,true=read", 1, "read → nil"),
             (edn(&[("read", ":value 1", ""), ("write", "", ":value 1")]), "--rename read=write,write=read", 0, ""),
-            (json(&[("SET", "'value':1", "")]).replace("invoke", "Invoke"), names, 0, "register"),
+            (json(&[("SET", "'value':1", "")]).replace("invoke", "Invoke"), names, 4, "register"),
             (log.into(), "--rename set", 2, "expected `OLD=NEW`"),
         ],
     );
@@ -221,12 +228,12 @@ fn text_between_the_events_of_a_log_hides_none() {
             (log("{:code 1,\n :type :timeout}"), "", 1, "read → 7"),
             (log("timeout\n3 :invok :read"), "", 2, "unknown type `:invok`"),
             (keyed(""), "--strict-cas", 1, "on key 5"),
-            (keyed("\t#<Timeout>"), "--strict-cas", 0, "2 operations"),
+            (keyed("\t#<Timeout>"), "--strict-cas", 4, "2 operations"),
             (prefixed.into(), "--model register", 0, "line 3 resembles an event"),
         ],
     );
     let path = folder("recorded-bytes").join("history.txt");
-    for (last, code, part) in [(&b":fail :read nil \xfe"[..], 0, "2 operations"), (b":ok :read \"\xfe\"", 2, "UTF-8")] {
+    for (last, code, part) in [(&b":fail :read nil \xfe"[..], 4, "2 operations"), (b":ok :read \"\xfe\"", 2, "UTF-8")] {
         fs::write(&path, ["0 :invoke :write \"ä\"\n0 :ok :write\n1 :invoke :read\n1 ".as_bytes(), last].concat())
             .expect("a file");
         assert_path(path.to_str().expect("text"), "", code, part);

@@ -1,6 +1,5 @@
 //! Detects histories that would satisfy a model only because they record nothing to check.
 
-use super::judge::LINEARIZABLE;
 use super::model::{Model, Verb};
 use crate::calls::{Call, Fate, History, IgnoredField};
 use crate::event::Mistake;
@@ -13,23 +12,19 @@ pub(crate) fn untested(model: &Model, history: &History) -> Option<String> {
         let unknown = history.calls.len() - failed;
         return Some(format!("no operation completed ({failed} failed, {unknown} with an unknown outcome)"));
     }
-    // The other levels are defined by results alone.
-    (model.levels[0] != LINEARIZABLE && !has_results(model, history)).then(|| no_results(model))
+    // Every level of every model constrains only what operations have observed.
+    (!history.calls.iter().any(|call| has_observed(model, history, call))).then(|| no_observation(model))
 }
 
-/// Returns a note if only operations without a result completed.
-pub(crate) fn note(model: &Model, history: &History) -> Option<String> {
-    (!has_results(model, history)).then(|| format!("{}, so no result was checked", no_results(model)))
+fn has_observed(model: &Model, history: &History, call: &Call) -> bool {
+    let (Fate::Answered(answer, _), Some(verb)) = (&call.fate, model.verb(history.f(call))) else { return false };
+    !verb.answers.is_empty() && [answer, &call.argument].into_iter().any(verb.reads)
 }
 
-fn has_results(model: &Model, history: &History) -> bool {
-    let has_result = |call: &Call| model.verb(history.f(call)).is_some_and(|verb| !verb.answers.is_empty());
-    history.calls.iter().any(|call| call.returned().is_some() && has_result(call))
-}
-
-fn no_results(model: &Model) -> String {
+fn no_observation(model: &Model) -> String {
     let verbs = model.verbs.iter().filter(|verb| !verb.answers.is_empty());
-    format!("no {} completed", verbs.map(|verb| format!("`{}`", verb.name)).collect::<Vec<_>>().join(" or "))
+    let named = |verb: &Verb| format!("`{}`{}", verb.name, if (verb.reads)(&Value::Nil) { "" } else { " with a read" });
+    format!("no {} completed", verbs.map(named).collect::<Vec<_>>().join(" or "))
 }
 
 /// Returns an error if all arguments or all results of an operation are nil, and an ignored field

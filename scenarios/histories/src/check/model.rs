@@ -93,15 +93,18 @@ pub struct Verb {
     pub(crate) answers: &'static str,
     /// Whether a history is meaningful if all its arguments or results are nil.
     pub(crate) is_optional: bool,
+    /// Returns whether an operation with this argument or result reads anything, if it has a
+    /// result.
+    pub(crate) reads: fn(&Value) -> bool,
 }
 
 pub(crate) const fn verb(name: &'static str, takes: &'static str, answers: &'static str) -> Verb {
-    Verb { name, takes, answers, is_optional: false }
+    Verb { name, takes, answers, is_optional: false, reads: |_| true }
 }
 
 /// Creates an operation whose argument and result need not be recorded.
 pub(crate) const fn optional(name: &'static str, takes: &'static str, answers: &'static str) -> Verb {
-    Verb { name, takes, answers, is_optional: true }
+    Verb { is_optional: true, ..verb(name, takes, answers) }
 }
 
 /// Returns the argument of an operation. Some clients record it only with the result. If both have

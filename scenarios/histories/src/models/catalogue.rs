@@ -11,6 +11,11 @@ use crate::check::judge::{LINEARIZABLE, linearizable};
 use crate::check::model::{Initial, Judge, Model, Verb, optional, verb};
 use crate::check::translate::{Translate, fits};
 
+/// Declares a transaction. One that only writes observes nothing.
+const fn txn(takes: &'static str, answers: &'static str) -> Verb {
+    Verb { reads: transactions::has_read, ..verb("txn", takes, answers) }
+}
+
 const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
     Model {
         name,
@@ -272,12 +277,12 @@ pub(crate) static MODELS: &[Model] = &[
     transactions::<ListOp>(
         "list-append",
         "transactions on append-only lists; initially empty",
-        &[verb("txn", "a list of `[append key value]` and `[r key nil]`", "the same, with the lists that were read")],
+        &[txn("a list of `[append key value]` and `[r key nil]`", "the same, with the lists that were read")],
     ),
     transactions::<RegisterOp>(
         "rw-register",
         "transactions on registers; initially nil",
-        &[verb("txn", "a list of `[w key value]` and `[r key nil]`", "the same, with the values that were read")],
+        &[txn("a list of `[w key value]` and `[r key nil]`", "the same, with the values that were read")],
     ),
     model::<map::Words>(
         "map",

@@ -335,6 +335,10 @@ impl Words<'_> {
     }
 }
 
+pub(super) fn has_read(transaction: &Value) -> bool {
+    items(transaction).is_some_and(|all| all.iter().filter_map(parts).any(|(f, ..)| f == "r"))
+}
+
 /// Returns the reads and writes of a transaction.
 fn listed<O: Micro>(value: &Value, line: u64) -> Result<Vec<(&str, &Value, &Value)>, Mistake> {
     let allowed = || format!("a transaction is a list such as `[[{} x 1] [r y nil]]`", O::CHANGES);
