@@ -276,7 +276,8 @@ fn name(file: &Path) -> String {
 /// If the result is not what the file expects. Returns the full report.
 fn check_scenario(file: &Path, tables: Tables) -> Result<String, String> {
     static NEVER: AtomicBool = AtomicBool::new(false);
-    let scenarios = [files::read(file, &Tables { case_settings: CaseSettings::Present, ..tables }, false)?];
+    let scenarios =
+        [files::read(file, &Tables { case_settings: CaseSettings::Present, ..tables }, false)?.with_faults_if_open()];
     note_stored_copies(&scenarios);
     let mut cases = Cases::new(Path::new("shaketable-out"), case_format::render, tables);
     let options = Options { threads: threads(None), deadline: None, fresh: None, interrupt: &NEVER };

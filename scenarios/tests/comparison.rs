@@ -269,7 +269,7 @@ fn a_note_says_that_the_heal_has_ended_a_permanent_fault() {
 
 #[test]
 fn unavailable_keys_are_reported_although_others_are_served() {
-    let line = "run scenarios/ring/one-node-down.toml --seed=0 --set=ring.read-quorum=2,3";
+    let line = "run examples:/ring/one-node-down.toml --seed=0 --set=ring.read-quorum=2,3";
     let sweep = json_in(&folder("set-keys"), line);
     let [available, partial] = &column(&sweep, "/service")[..] else { panic!("two rows") };
     assert!(available["key-outage"].is_null() && partial["failed"].as_u64() > available["failed"].as_u64());

@@ -4,6 +4,7 @@
 
 mod common;
 mod comparison;
+mod completeness;
 mod layers;
 mod options;
 mod quick;

@@ -63,16 +63,13 @@ fn what_can_be_no_crate_is_refused_before_anything_is_written() {
 #[test]
 fn an_installed_program_has_its_scenarios_with_it() {
     let folder = folder("empty-folder");
-    let (code, told) = within(&folder, &["run", "scenarios/raft/calm.toml", "--seeds", "0..2"]);
+    let (code, told) = within(&folder, &["run", "examples:/raft/calm.toml", "--seeds", "0..2"]);
     assert_eq!(code, Some(0), "{told}");
-    for path in ["scenarios/raft/calm.toml", "./scenarios/raft/calm.toml"] {
-        let (code, told) = within(&folder, &["replay", path, "--seed", "0"]);
-        assert_eq!(code, Some(0), "{path}: {told}");
-    }
-    assert!(within(&folder, &["list", "scenarios"]).1.contains("scenarios/paxos/crashes.toml"));
-    let (code, told) = within(&folder, &["run", "scenarios/rafts"]);
-    assert!(code == Some(2) && told.contains("cannot read scenarios/rafts"), "{told}");
-    // Files on disk take precedence over embedded ones.
+    let (code, told) = within(&folder, &["replay", "examples:/raft/calm.toml", "--seed", "0"]);
+    assert_eq!(code, Some(0), "{told}");
+    assert!(within(&folder, &["list", "scenarios", "examples:"]).1.contains("examples:/paxos/crashes.toml"));
+    let (code, told) = within(&folder, &["run", "examples:/rafts"]);
+    assert!(code == Some(2) && told.contains("cannot read examples:/rafts"), "{told}");
     fs::create_dir_all(folder.join("scenarios/raft")).expect("a folder");
     fs::write(folder.join("scenarios/raft/calm.toml"), "protocol = \"rift\"\n").expect("a file");
     assert!(within(&folder, &["run", "scenarios/raft/calm.toml"]).1.contains("unknown protocol `rift`"));

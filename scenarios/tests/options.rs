@@ -46,7 +46,11 @@ fn a_long_sweep_ends_at_its_limit_or_its_first_failure() {
     }
     expect(
         &directory,
-        &[("run good.toml --seeds=0..100000000 --for=1s --jobs=1", 0, "pass"), ("run good.toml --for=1ns", 3, "")],
+        &[
+            ("run good.toml --seeds=0..100000000 --for=1s --jobs=1", 3, ""),
+            ("run good.toml --seeds=random:100000000 --for=1s --jobs=1", 0, "pass"),
+            ("run good.toml --for=1ns", 3, ""),
+        ],
     );
 }
 
@@ -88,7 +92,7 @@ fn searches_write_junit() {
     let directory = project("junit-searches");
     expect(
         &directory,
-        &[("run bad.toml --shard=1/1 --out=parts", 0, ""), ("run good.toml --junit=good.toml", 2, "--junit")],
+        &[("run bad.toml --shard=1/1 --out=parts", 1, ""), ("run good.toml --junit=good.toml", 2, "--junit")],
     );
     expect_junit(
         &directory,
@@ -150,7 +154,7 @@ fn guessed_commands_get_the_intended_one() {
     expect(
         &project("guesses"),
         &[
-            ("run raft", 2, "`scenarios/raft`"),
+            ("run raft", 2, "`examples:/raft`"),
             ("compare good.toml bad.toml", 2, "--set KEY=A,B"),
             ("run good.toml --protocol=paxos", 2, "--set protocol="),
             ("run good.toml --set=protocol=[paxos,raft]", 2, "--set protocol=A,B"),

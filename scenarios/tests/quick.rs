@@ -40,7 +40,7 @@ macro_rules! commands {
 
 commands! {
     run: ("run good.toml", 0, "pass"), ("run bad.toml", 1, "reproduce: "), ("run absent.toml", 2, "cannot read");
-    merge: ("run bad.toml --shard=1/2 --out=parts", 0, ""), ("run bad.toml --shard=2/2 --out=parts", 0, ""),
+    merge: ("run bad.toml --shard=1/2 --out=parts", 1, ""), ("run bad.toml --shard=2/2 --out=parts", 1, ""),
         ("merge parts", 1, "reproduce: ");
     hunt: ("hunt bad.toml --strategy=file --runs=2 --from=0", 1, "found: invariant/");
     ci: ("ci good.toml --format=junit", 0, "failures=\"0\""), ("ci bad.toml --format=junit", 1, "<failure");
@@ -54,7 +54,7 @@ commands! {
     blame: ("blame bad.toml --seed=0 --samples=4 --points=3", 0, "invariant/");
     metrics: ("metrics good.toml --seed=0 --as=prometheus", 0, "shaketable_operations_total{");
     new: ("new store", 0, "store"), ("new store", 2, "store");
-    bugs: ("bugs scenarios/negative/directed/raft-votes-twice.toml --sweeps=1 --within-alone=1", 0, "votes-twice");
+    bugs: ("bugs examples:/negative/directed/raft-votes-twice.toml --sweeps=1 --within-alone=1", 0, "votes-twice");
     placements: ("placements --keys=100", 0, "ring");
     reference: ("list protocols", 0, "paxos"), ("explain crash", 0, "max-down"), ("schema", 0, "\"$schema\""),
         ("completions bash", 0, "_shaketable");
@@ -73,7 +73,7 @@ fn demo_starts() {
 /// Runs the directed scenario of a planted bug, which the correct protocol must survive.
 fn assert_catches_a_bug(name: &str) {
     let protocol = shaketable_protocols::all().into_iter().find(|one| one.name == name).expect("a protocol");
-    let line = format!("run scenarios/negative/directed/{name}-{}.toml", protocol.bugs[0].name);
+    let line = format!("run examples:/negative/directed/{name}-{}.toml", protocol.bugs[0].name);
     expect(&folder(name), &[(&line, 0, "caught at seed")]);
 }
 
@@ -98,12 +98,14 @@ protocols! {
 
 #[test]
 fn built_in_examples_do_not_pass_in_place_of_missing_files() {
-    let missing = "there is no `scenarios/regressions` directory here";
+    let missing = "cannot read scenarios/regressions";
     let lines = [
         ("regress run", 2, missing),
-        ("ci ./scenarios/regressions/", 2, "directory here"),
+        ("ci ./scenarios/regressions/", 2, "cannot read"),
         ("ci --for=1ms", 2, "there is no `scenarios` directory here"),
-        ("ci scenarios/negative/directed/raft-votes-twice.toml", 0, "the built-in examples are used"),
+        ("ci scenarios/raft/failover.toml", 2, "name `examples:/raft/failover.toml`"),
+        ("replay scenarios/raft/failover.toml --seed=0", 2, "name `examples:/raft/failover.toml`"),
+        ("ci examples:/negative/directed/raft-votes-twice.toml", 0, ""),
     ];
     expect(&folder("missing"), &lines);
 }

@@ -52,7 +52,10 @@ fn run_step(words: &[String], folders: &str, variables: &[(&str, &str)], name: &
 
 /// Returns the exit codes after which a retry gives the same result.
 fn codes_not_to_retry() -> Json {
-    json!([Exit::Usage, Exit::NothingTested, Exit::Internal].map(Exit::code))
+    json!(
+        [Exit::Violation, Exit::Usage, Exit::Inconclusive, Exit::NothingTested, Exit::Nondeterministic, Exit::Internal]
+            .map(Exit::code)
+    )
 }
 
 #[test]
@@ -83,7 +86,7 @@ fn kubernetes_runs_each_index_once_and_tries_again_only_what_may_come_out_otherw
     assert_eq!(rules[1], json!({ "action": "FailIndex", "onExitCodes": codes }));
 
     let left = run_step(&args, "/sweep/shards", &[("JOB_COMPLETION_INDEX", "15")], "kubernetes");
-    assert_eq!(left, ["shard-0016-of-0016.ndjson"]);
+    assert!(left.len() == 1 && left[0].ends_with("-0016-of-0016.ndjson"), "{left:?}");
 }
 
 #[test]
@@ -109,7 +112,8 @@ fn github_runs_every_shard_to_its_end_and_merges_them_whatever_became_of_them() 
     assert_eq!(numbers, &(1..=count).map(|number| json!(number)).collect::<Vec<_>>());
     let run = |job: &Json, word: &str| {
         let steps = job["steps"].as_array().expect("steps").iter().filter_map(|step| step["run"].as_str());
-        let found: Vec<_> = steps.filter_map(|step| step.strip_prefix("target/release/shaketable ")).collect();
+        let found: Vec<_> =
+            steps.filter_map(|step| step.strip_prefix("chmod +x shaketable && ./shaketable ")).collect();
         assert!(found.len() == 1 && found[0].starts_with(word), "{found:?}");
         found[0].to_owned()
     };
@@ -121,14 +125,16 @@ fn github_runs_every_shard_to_its_end_and_merges_them_whatever_became_of_them() 
     assert_eq!(flow["env"]["SEEDS"], "${{ github.run_number }}0000..${{ github.run_number }}1000");
     assert!(line.contains("--seeds \"$SEEDS\""), "all shards must have the same seeds: {line}");
 
-    assert_eq!(merge["needs"], "shard");
+    assert_eq!((&shard["needs"], &merge["needs"]), (&json!("build"), &json!("shard")), "all have one executable");
     assert_eq!(merge["if"], "${{ !cancelled() }}", "it names the shards that are missing");
     let uses = |job: &Json, action: &str| {
         let steps = job["steps"].as_array().expect("steps").clone();
-        let found = steps.into_iter().find(|step| step["uses"].as_str().is_some_and(|uses| uses.starts_with(action)));
-        found.expect("a step")["with"].clone()
+        let found = steps.into_iter().rfind(|step| step["uses"].as_str().is_some_and(|uses| uses.starts_with(action)));
+        found.expect("a step")
     };
     let (up, down) = (uses(shard, "actions/upload-artifact@"), uses(merge, "actions/download-artifact@"));
+    assert_eq!(up["if"], "${{ !cancelled() }}", "the merge needs the file of a failing shard");
+    let (up, down) = (&up["with"], &down["with"]);
     assert_eq!((&up["name"], &up["if-no-files-found"]), (&json!("shard-${{ matrix.shard }}"), &json!("error")));
     assert_eq!((&down["pattern"], &down["path"]), (&json!("shard-*"), &json!("shards")));
     assert!(line.ends_with(&format!("--out {}", up["path"].as_str().expect("text"))), "{line}");
@@ -136,7 +142,8 @@ fn github_runs_every_shard_to_its_end_and_merges_them_whatever_became_of_them() 
 
     let line = line.replace("${{ matrix.shard }}", &count.to_string()).replace(" --seeds \"$SEEDS\"", " --seeds=1..2");
     let words: Vec<_> = line.split(' ').map(str::to_owned).collect();
-    assert_eq!(run_step(&words, "shards", &[], "github"), [format!("shard-{count:04}-of-{count:04}.ndjson")]);
+    let left = run_step(&words, "shards", &[], "github");
+    assert!(left.len() == 1 && left[0].ends_with(&format!("-{count:04}-of-{count:04}.ndjson")), "{left:?}");
 }
 
 #[test]

@@ -97,7 +97,8 @@ fn scenarios_cases_traces_and_shards_mean_the_same_however_they_were_saved() {
     };
     let case = made("run s.toml --seed 0", "shaketable-out/s-linearizability-read-0.toml");
     let trace = made("replay s.toml --seed 0 --trace t", "t");
-    let shard = made("run s.toml --seed 0 --shard 1/1", "shaketable-out/shard-0001-of-0001.ndjson");
+    let written = crate::common::json_in(&folder, "run s.toml --seed 0 --shard 1/1");
+    let shard = fs::read_to_string(folder.join(written["file"].as_str().expect("a path"))).expect("a shard");
     for (text, args, code) in [
         (&scenario, "run input --seed 0", 1),
         (&case, "replay input", 1),

@@ -20,10 +20,11 @@ use crate::scale::scaled;
 /// The folder `scenarios` has the program's tests, too. Their inputs must not be taken along.
 #[test]
 fn a_clone_has_the_scenarios_that_the_program_carries_and_no_others() {
-    let carried = command(&["list", "scenarios"]).current_dir(folder("carried-alone")).output().expect("it runs");
+    let carried =
+        command(&["list", "scenarios", "examples:"]).current_dir(folder("carried-alone")).output().expect("it runs");
     let cloned = shaketable(&["list", "scenarios"]);
     assert_eq!(cloned.code, Some(0), "{}", cloned.stderr);
-    assert_eq!(cloned.stdout, String::from_utf8_lossy(&carried.stdout));
+    assert_eq!(cloned.stdout, String::from_utf8_lossy(&carried.stdout).replace("examples:/", "scenarios/"));
 }
 
 #[test]

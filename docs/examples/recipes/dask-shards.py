@@ -4,7 +4,7 @@
     SUBCOMMAND=hunt python docs/examples/recipes/dask-shards.py 16 app.toml --from 0 --for 8h
 
 Without `--scheduler` the cluster is this machine. A task runs again if its worker dies, and leaves the same bytes.
-What a shard has found is no failure of its task: the merge tells what it means, and this ends as the merge does.
+A shard that finds a violation is not run again. The merge reports it, and this script exits as the merge does.
 """
 
 import argparse
@@ -18,8 +18,8 @@ SHAKETABLE = os.environ.get("SHAKETABLE", "shaketable")
 SHARDS = os.environ.get("SHARDS", "shaketable-out/shards")
 SUBCOMMAND = os.environ.get("SUBCOMMAND", "run")
 
-# Usage, nothing tested, an error of the tool: no other attempt would come out otherwise.
-HOPELESS = (2, 4, 70)
+# A result, wrong usage or an error of the tool: another attempt would end in the same way.
+HOPELESS = (1, 2, 3, 4, 5, 70)
 
 
 def shard(number, count, arguments):

@@ -1,8 +1,8 @@
 # A nightly sweep as a matrix of GitHub Actions: copy it to .github/workflows. Each night has seeds of its own, the same in all shards,
 # because they follow from the number of the run.
 #
-# A shard is green if its file is whole, whatever it has found; red or green of the sweep is the merge. It runs even if a shard has failed, and
-# then names it. Whoever changes the list of shards must change the count in the command, too.
+# A shard that finds a violation is red, and uploads its file like any other. The merge runs in any case: it reports the whole sweep, and names
+# the missing shards. All jobs share one executable. Whoever changes the list of shards must change the count in the command, too.
 name: sweep
 on:
   schedule:
@@ -11,7 +11,17 @@ on:
 env:
   SEEDS: ${{ github.run_number }}0000..${{ github.run_number }}1000
 jobs:
+  build:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+      - run: cargo build --release
+      - uses: actions/upload-artifact@v7
+        with:
+          name: executable
+          path: target/release/shaketable
   shard:
+    needs: build
     runs-on: ubuntu-latest
     strategy:
       fail-fast: false
@@ -19,9 +29,12 @@ jobs:
         shard: [1, 2, 3, 4, 5, 6, 7, 8]
     steps:
       - uses: actions/checkout@v7
-      - run: cargo build --release
-      - run: target/release/shaketable run scenarios --seeds "$SEEDS" --shard ${{ matrix.shard }}/8 --out shards
+      - uses: actions/download-artifact@v8
+        with:
+          name: executable
+      - run: chmod +x shaketable && ./shaketable run scenarios --seeds "$SEEDS" --shard ${{ matrix.shard }}/8 --out shards
       - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
         with:
           name: shard-${{ matrix.shard }}
           path: shards
@@ -33,12 +46,14 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7
-      - run: cargo build --release
+      - uses: actions/download-artifact@v8
+        with:
+          name: executable
       - uses: actions/download-artifact@v8
         with:
           pattern: shard-*
           path: shards
-      - run: target/release/shaketable merge shards --out cases
+      - run: chmod +x shaketable && ./shaketable merge shards --out cases
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:

@@ -3,8 +3,8 @@
 #   docs/examples/recipes/kubernetes.sh
 #
 # Kubernetes tells a pod its index, from 0 on, but not how many there are: whoever changes `completions` must change the count in the
-# command, too. A shard ends with 0 whatever it has found. A pod that is evicted is started again, and so is one that dies, three times;
-# one that ends with 2 (usage), 4 (nothing to test) or 70 (an error of the tool) would do so again, and its index fails at once.
+# command, too. A pod that is evicted is started again, and so is one that dies, three times. One that exits with a result (1, 3, 4 or 5),
+# 2 (usage) or 70 (an error of the tool) would do so again, so its index fails at once. The other shards continue, and the merge reports all.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -23,7 +23,7 @@ spec:
         onExitCodes:
           containerName: shaketable
           operator: In
-          values: [2, 4, 70]
+          values: [1, 2, 3, 4, 5, 70]
   template:
     spec:
       restartPolicy: Never

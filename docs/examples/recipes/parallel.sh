@@ -15,5 +15,5 @@ if [[ $(parallel --version 2>/dev/null) == "GNU parallel"* ]]; then
     seq "$count" | parallel --will-cite --quote "${shard[@]}" >/dev/null
 else
     seq "$count" | xargs -P "$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)" -I '{}' "${shard[@]}" >/dev/null
-fi || echo "some shards have failed: the merge says which" >&2
+fi || echo "some shards have failed: the merge says why" >&2
 exec "$shaketable" merge "$shards"

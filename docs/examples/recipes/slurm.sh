@@ -9,7 +9,7 @@
 #   job=$(sbatch --parsable docs/examples/recipes/slurm.sh scenarios/raft --seeds 0..100000)
 #   sbatch --dependency=afterany:$job --output=merge.log --wrap "shaketable merge $PWD/shaketable-out/shards"
 #
-# A shard ends with 0 whatever it has found, so a job that failed is one whose machine failed, or whose command line is wrong. The merge
+# A shard that finds a violation exits with 1, so the merge must depend on `afterany`, not on `afterok`. The merge
 # names the shards that are missing; `sbatch --array=3 …` runs the shard 4/8 again, alone. Slurm then sets SLURM_ARRAY_TASK_COUNT to 1,
 # which is why the count stands below, in full. Whoever changes it must change `--array`, too.
 #

@@ -14,14 +14,6 @@ pub(crate) enum Search {
     Guided,
 }
 
-impl Default for Search {
-    /// The only strategy in the kill matrix that is never far behind the best one. That matters if
-    /// nobody knows which bug to look for.
-    fn default() -> Search {
-        Search::Drawn(Strategy::Mixed)
-    }
-}
-
 impl ValueEnum for Search {
     fn value_variants<'a>() -> &'a [Search] {
         &[
@@ -74,6 +66,6 @@ mod tests {
             assert!(Search::value_variants().contains(&Search::Drawn(*strategy)), "{strategy:?} is missing");
         }
         assert_eq!(Search::value_variants().len(), Strategy::value_variants().len() + 1);
-        assert_eq!((Search::default().name().as_str(), Search::Guided.name().as_str()), ("mixed", "guided"));
+        assert_eq!(Search::Guided.name(), "guided");
     }
 }

@@ -14,8 +14,8 @@ use crate::sweep::shards::Shard;
 pub(crate) struct Part {
     /// Run one shard, such as `3/16`, and save its results for `shaketable merge`
     ///
-    /// The exit code is 0 if the shard is complete, even if some runs failed; `merge` reports the
-    /// failures.
+    /// A shard with a failing run saves its results too, and exits with 1. Only `merge` gives the
+    /// result of all shards.
     #[arg(long, conflicts_with_all = ["shard_index", "shard_count"], value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
 

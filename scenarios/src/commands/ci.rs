@@ -23,6 +23,7 @@ use crate::output::destination;
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::{print, stderr_style, stdout_style, tell, unless_closed};
+use crate::scenario::Scenario;
 use crate::scenario::files::read_own;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
@@ -106,7 +107,7 @@ pub(crate) enum CiFormat {
 /// If the results cannot be printed.
 pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
     let scenarios = match read_own(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
-        Ok(scenarios) => scenarios,
+        Ok(scenarios) => Vec::from_iter(scenarios.into_iter().map(Scenario::with_faults_if_open)),
         Err(trouble) => return Ok(refuse(&trouble)),
     };
     let began = Instant::now();

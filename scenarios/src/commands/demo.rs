@@ -46,11 +46,11 @@ pub(crate) struct Demo {
 
 /// Scenarios that correct protocols survive, with the number of seeds to run of each.
 const SURVIVED: [(&str, u64); 5] = [
-    ("scenarios/raft/crashes.toml", 40),
-    ("scenarios/paxos/crashes.toml", 30),
-    ("scenarios/synod/crashes.toml", 20),
-    ("scenarios/ring/crashes.toml", 20),
-    ("scenarios/dynamo/outages.toml", 20),
+    ("examples:/raft/crashes.toml", 40),
+    ("examples:/paxos/crashes.toml", 30),
+    ("examples:/synod/crashes.toml", 20),
+    ("examples:/ring/crashes.toml", 20),
+    ("examples:/dynamo/outages.toml", 20),
 ];
 
 /// A scenario in which a leader returns stale reads.
@@ -171,7 +171,7 @@ fn next_steps(case: &Path, page: &Path) -> String {
             "compare it with the correct protocol".to_owned(),
             Some(command(&format!("diff {} --reference", quoted(case)))),
         ),
-        ("run all scenarios (about five minutes)".to_owned(), Some(command("run"))),
+        ("run all scenarios (about five minutes)".to_owned(), Some(command("run examples:"))),
         ("test your own protocol".to_owned(), Some(command("new mystore"))),
         ("test an unmodified Linux program".to_owned(), Some(command("new myserver --program"))),
     ];

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, process};
 
 use crate::output::destination::{Destination, create_folder, folder_of};
+use crate::output::own_files::is_temporary;
 use crate::output::permissions;
 use crate::output::terminal::unless_closed;
 
@@ -24,6 +25,18 @@ pub(crate) fn write_atomic(path: &Path, text: &str) -> io::Result<()> {
     let mut file = AtomicFile::create(path)?;
     file.write(text)?;
     file.commit()
+}
+
+/// Removes the temporary files that killed processes have left while they wrote this file. No other
+/// process may be writing it.
+pub(crate) fn remove_leftovers(path: &Path) {
+    let prefix = format!(".{}.", path.file_name().unwrap_or_default().to_string_lossy());
+    for entry in fs::read_dir(folder_of(path)).into_iter().flatten().flatten() {
+        if entry.file_name().to_str().is_some_and(|name| name.starts_with(&prefix) && is_temporary(name)) {
+            // A leftover that stays does no harm.
+            let _ = fs::remove_file(entry.path());
+        }
+    }
 }
 
 /// A file that is written in parts, and atomically like [`write_atomic`]. A regular file does not

@@ -7,6 +7,9 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+/// The output directory of commands without `--out`.
+pub(crate) const DEFAULT_OUTPUT: &str = "shaketable-out";
+
 pub(crate) const HUNT_LOCK: &str = "hunt.lock";
 pub(crate) const HUNT_LEDGER: &str = "hunt.cases";
 
@@ -34,7 +37,7 @@ pub(crate) fn mark_export(directory: &Path) -> io::Result<()> {
 /// Returns whether a path is a file of Shaketable, or a directory with only such files.
 pub(crate) fn is_own(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    if ["shaketable-out", HUNT_LOCK, HUNT_LEDGER].contains(&&*name) || is_temporary(&name) {
+    if [DEFAULT_OUTPUT, HUNT_LOCK, HUNT_LEDGER].contains(&&*name) || is_temporary(&name) {
         return true;
     }
     match fs::symlink_metadata(path) {
@@ -56,7 +59,7 @@ fn is_own_directory(path: &Path) -> bool {
 
 /// Compares inodes, because the path may lead through the mounts of a machine.
 #[cfg(unix)]
-fn is_output_directory(path: &Path) -> bool {
+pub(crate) fn is_output_directory(path: &Path) -> bool {
     use std::os::unix::fs::MetadataExt;
     let inode = |path: &Path| fs::metadata(path).ok().map(|found| (found.dev(), found.ino()));
     let Some(out) = OUTPUT_DIRECTORY.get() else { return false };
@@ -64,12 +67,13 @@ fn is_output_directory(path: &Path) -> bool {
 }
 
 #[cfg(not(unix))]
-fn is_output_directory(_: &Path) -> bool {
-    false
+pub(crate) fn is_output_directory(path: &Path) -> bool {
+    let out = OUTPUT_DIRECTORY.get().and_then(|out| out.canonicalize().ok());
+    out.is_some() && out == path.canonicalize().ok()
 }
 
 /// Matches `.NAME.PID-RANDOM`, the name of a file during an atomic write.
-fn is_temporary(name: &str) -> bool {
+pub(super) fn is_temporary(name: &str) -> bool {
     let suffix = name.strip_prefix('.').and_then(|name| name.rsplit_once('.')?.1.split_once('-'));
     suffix.is_some_and(|(process, random)| {
         process.parse::<u32>().is_ok() && random.len() == 8 && u32::from_str_radix(random, 16).is_ok()

@@ -12,11 +12,11 @@ use toml::de::DeTable;
 use crate::input;
 use crate::input::project::REGRESSIONS;
 use crate::input::selection::Selection;
-use crate::output::terminal::tell_once;
+use crate::output::own_files::{DEFAULT_OUTPUT, is_output_directory};
 use crate::scenario::Scenario;
 use crate::scenario::load::{included_files, is_compose, is_saved_case};
 use crate::scenario::origin::{CaseSettings, load_case, note_stored_copies};
-use crate::scenario::tables::{Embedded, Tables};
+use crate::scenario::tables::Tables;
 
 /// Why no scenario was loaded.
 #[derive(PartialEq, Eq, Debug)]
@@ -50,9 +50,6 @@ pub(crate) fn read_rows(
     color: bool,
 ) -> Result<(Vec<Scenario>, Vec<String>), LoadError> {
     let (files, mut wrong) = find(paths, tables)?;
-    for path in paths.iter().map(|path| Selection::of(path).file).filter(|path| is_example(path, tables)) {
-        tell_once(format!("note: {} does not exist here, so the built-in examples are used\n", path.display()));
-    }
     let (mut scenarios, mut invalid) = (Vec::new(), Vec::<(PathBuf, String)>::new());
     for file in files {
         match read(&file, tables, color) {
@@ -73,24 +70,10 @@ pub(crate) fn read_rows(
     if only_rows_are_wrong { Ok((scenarios, wrong)) } else { Err(LoadError::Wrong(wrong.join("\n"))) }
 }
 
-/// Like [`read_all`], for a command whose exit code vouches for the user's own files. If their
-/// default directory is missing, built-in examples with the same path must not pass in its place.
+/// Like [`read_all`], for a command that checks saved cases with the present settings of their
+/// scenarios.
 pub(crate) fn read_own(paths: &[PathBuf], tables: &Tables, color: bool) -> Result<Vec<Scenario>, LoadError> {
-    let is_default = |path: &Path| [SCENARIOS, REGRESSIONS].iter().any(|name| without_dot(path) == Path::new(name));
-    match paths.iter().find(|path| is_default(path) && is_example(path, tables)) {
-        Some(path) => Err(LoadError::Wrong(format!(
-            "error: there is no `{}` directory here\n  help: name the directory with your files, or run this in the \
-             root of your project\n",
-            path.display()
-        ))),
-        None => read_all(paths, &Tables { case_settings: CaseSettings::Present, ..*tables }, color),
-    }
-}
-
-/// Returns whether a path stands for examples of this repository. Scenarios that a user's program
-/// carries are that user's own.
-pub(super) fn is_example(path: &Path, tables: &Tables) -> bool {
-    matches!(tables.carried, Embedded::Deferred(_)) && !path.exists() && !embedded(path, tables).is_empty()
+    read_all(paths, &Tables { case_settings: CaseSettings::Present, ..*tables }, color)
 }
 
 /// Reads one scenario.
@@ -108,7 +91,7 @@ pub(crate) fn read_or_embedded(path: &Path, tables: &Tables) -> Result<String, S
     let carried = candidates.iter().find(|(name, _)| Path::new(name) == without_dot(file));
     let text = match carried {
         Some((_, text)) => (*text).to_owned(),
-        None => read_text(path).map_err(|error| cannot_read(path, &error))?,
+        None => read_text(path).map_err(|error| cannot_read(path, &error) + &example_hint(file, tables))?,
     };
     if carried.is_some() && file != path && is_saved_case(&text) {
         return Err(format!("error: {} is a saved case, which keeps the values of its run\n", file.display()));
@@ -180,7 +163,7 @@ pub(crate) fn find(paths: &[PathBuf], tables: &Tables) -> Result<(Vec<PathBuf>, 
         let is_folder =
             if input::is_stdin(&file) { Ok(false) } else { fs::metadata(&file).map(|about| about.is_dir()) };
         let found = match is_folder {
-            Ok(true) => walk(path, &is_scenario, &mut below),
+            Ok(true) => walk(path, &is_scenario, &mut below).map(|()| below.retain(|file| !is_output(file, path))),
             Ok(false) => {
                 below.push(path.clone());
                 Ok(())
@@ -198,7 +181,9 @@ pub(crate) fn find(paths: &[PathBuf], tables: &Tables) -> Result<(Vec<PathBuf>, 
             Err((path, error)) if path == Path::new(SCENARIOS) && error.kind() == io::ErrorKind::NotFound => {
                 wrong.push(first_steps(tables));
             }
-            Err((path, error)) => wrong.push(cannot_read(&path, &error) + &protocol_hint(&file, tables)),
+            Err((path, error)) => {
+                wrong.push(cannot_read(&path, &error) + &protocol_hint(&file, tables) + &example_hint(&file, tables));
+            }
             Ok(()) if below.is_empty() => empty.push(format!("error: no scenario found in {}\n", path.display())),
             Ok(()) => files.extend(below.into_iter().filter(|file| known.insert(file.clone()))),
         }
@@ -210,10 +195,30 @@ pub(crate) fn find(paths: &[PathBuf], tables: &Tables) -> Result<(Vec<PathBuf>, 
     Ok((files, wrong))
 }
 
+/// Returns whether a file that was found below `named` is the output of a command, and therefore no
+/// test. A directory of `--out` may have the user's files too, so only its saved cases count.
+fn is_output(file: &Path, named: &Path) -> bool {
+    let folders = || file.ancestors().skip(1).take_while(|folder| *folder != named);
+    folders().any(|folder| folder.ends_with(DEFAULT_OUTPUT))
+        || (folders().take_while(|folder| !folder.ends_with(REGRESSIONS)).any(is_output_directory)
+            && read_text(file).is_ok_and(|text| is_saved_case(&text)))
+}
+
+/// Returns the help for a missing file that has the name of a built-in example, or else nothing.
+fn example_hint(file: &Path, tables: &Tables) -> String {
+    let example = without_dot(file).strip_prefix(SCENARIOS).map(|below| Path::new(EXAMPLES).join(below));
+    match example {
+        Ok(example) if !embedded(&example, tables).is_empty() => {
+            format!("  help: for the built-in one, name `{}`\n", example.display())
+        }
+        _ => String::new(),
+    }
+}
+
 /// Returns the help for a missing file that has the name of a protocol, or else nothing.
 fn protocol_hint(file: &Path, tables: &Tables) -> String {
     let Some(name) = file.to_str().filter(|name| tables.protocol(name).is_some()) else { return String::new() };
-    let examples = Path::new(SCENARIOS).join(name);
+    let examples = Path::new(EXAMPLES).join(name);
     let other =
         if embedded(&examples, tables).is_empty() { String::new() } else { format!(", or `{}`", examples.display()) };
     format!("  help: `{name}` is a protocol; name a file with the line `protocol = \"{name}\"`{other}\n")
@@ -222,11 +227,16 @@ fn protocol_hint(file: &Path, tables: &Tables) -> String {
 /// The default folder of commands that take scenarios.
 pub(crate) const SCENARIOS: &str = "scenarios";
 
+/// The folder of the built-in examples. It is not on disk, so none of them can take the place of a
+/// missing file.
+pub(crate) const EXAMPLES: &str = "examples:";
+
 /// Returns a message for a folder without scenarios: how to write the first one.
 fn first_steps(tables: &Tables) -> String {
     let protocol = tables.protocols.first().map_or("…", |protocol| protocol.name);
+    let examples = example_hint(Path::new(SCENARIOS), tables);
     format!(
-        "error: there is no `{SCENARIOS}` directory here\n  help: save this as `{SCENARIOS}/first.toml`, and run \
+        "error: there is no `{SCENARIOS}` directory here\n{examples}  help: save this as `{SCENARIOS}/first.toml`, and run \
          `{}` again:\n\n# Nodes crash at random intervals.\nprotocol = \"{protocol}\"\nnodes    = 3\nduration = \
          \"10s\"\n\n[[fault]]\ncrash = {{ node = \"random\", every = [\"1s\", \"3s\"], for = [\"100ms\", \"1s\"] \
          }}\n",

@@ -105,7 +105,8 @@ impl Scenario {
         {
             return Cow::Owned(Scenario { config, ..self.clone() }.drawn(seed).into_owned());
         }
-        let strategy = if self.is_scripted() { Strategy::File } else { self.strategy.for_seed(seed) };
+        let is_unchanged = self.is_scripted() || self.runs_as_written(seed);
+        let strategy = if is_unchanged { Strategy::File } else { self.strategy.for_seed(seed) };
         if self.has_generated_episodes(strategy) {
             return Cow::Owned(self.with_dense_faults(seed));
         }

@@ -11,14 +11,14 @@ pub(crate) fn directories(package: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(entries(package)?.into_iter().filter(|path| path.is_dir() && !is_code(path)).collect())
 }
 
-/// Returns each scenario's path from the repository's root, and its file.
+/// Returns each scenario's name as a built-in example, and its file.
 pub(crate) fn scenarios(package: &Path) -> io::Result<Vec<(String, PathBuf)>> {
     let mut files = Vec::new();
     for directory in directories(package)? {
         walk(&directory, &mut files)?;
     }
     let named = |file: PathBuf| {
-        let name = Path::new("scenarios").join(file.strip_prefix(package).expect("the file is in the package"));
+        let name = Path::new("examples:").join(file.strip_prefix(package).expect("the file is in the package"));
         (name.display().to_string().replace('\\', "/"), file)
     };
     Ok(files.into_iter().map(named).collect())

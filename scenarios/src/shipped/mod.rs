@@ -17,7 +17,7 @@ pub fn shipped() -> Program {
     program
 }
 
-/// Returns the scenarios of this repository, with their paths from its root.
+/// Returns the scenarios of this repository, with their names as examples.
 #[cfg(embeds_scenarios)]
 fn scenarios() -> ScenarioTexts {
     include!(concat!(env!("OUT_DIR"), "/scenarios.rs"))

@@ -80,13 +80,13 @@ fn omitted_keys_are_sampled_and_stated_keys_are_not() {
 }
 
 #[test]
-fn a_complete_scenario_keeps_its_defaults_and_its_default_strategy() {
+fn a_complete_scenario_keeps_its_defaults_and_gets_generated_faults() {
     let complete = "protocol = \"synod\"\nnodes = 3\nduration = \"1s\"\n[clients]\nworkload = \"consensus\"\n";
     for key in ["nodes", "duration", "retry", "count"] {
         assert_eq!(sampled("minimal-complete", complete, key).len(), 1, "{key}");
     }
     let (report, _) = hunt("minimal-complete-hunt", complete, "1");
-    assert_eq!((&report["strategy"], report.get("unreached")), (&"mixed".into(), None));
+    assert_eq!(report["strategy"], "auto");
 }
 
 #[test]

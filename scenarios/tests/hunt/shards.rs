@@ -11,7 +11,8 @@ use crate::common::{Output, folder, shaketable};
 fn shard(scenarios: &[String], runs: &str, root: &Path, more: &[&str]) {
     let out = root.join("shards");
     let output = shaketable(&[&arguments(scenarios, runs, out.to_str().expect("text"))[..], more].concat());
-    assert_eq!(output.code, Some(0), "{}", output.stderr);
+    let found: Value = output.stdout.parse().expect("JSON");
+    assert_eq!(output.code, Some(i32::from(found["found"][0].is_object())), "{}", output.stderr);
 }
 
 fn merge(root: &Path) -> Output {

@@ -35,7 +35,8 @@ fn project(name: &str, text: &str) -> PathBuf {
 /// Runs a command on the file, or `merge` on its only shard.
 fn execute(directory: &Path, line: &str) -> (i32, String) {
     if let Some(options) = line.strip_prefix("merge") {
-        assert_eq!(execute(directory, &format!("run --shard=1/1 --out=shards{options}")).0, 0);
+        let _ = fs::remove_dir_all(directory.join("shards"));
+        execute(directory, &format!("run --shard=1/1 --out=shards{options}"));
         return bank_says(directory, &["merge", "shards"]);
     }
     bank_says(directory, &Vec::from_iter(line.split(' ').chain([FILE])))

@@ -145,6 +145,8 @@ fn cases_commands_hunts_and_shards_keep_the_options() {
     expect(&project, "run . --seeds 0..2 --shard 1/2 --duration 2s", 0);
     expect(&project, "run . --seeds 0..2 --shard 2/2 --duration 3s", 0);
     assert_contains(&expect(&project, "merge", 2), &["different sweeps"]);
+    fs::remove_dir_all(project.0.join("shaketable-out")).expect("a directory");
+    expect(&project, "run . --seeds 0..2 --shard 1/2 --duration 2s", 0);
     expect(&project, "run . --seeds 0..2 --shard 2/2 --duration 2s", 0);
     assert_contains(&project.command(&["merge"]).stdout, &["compose.yaml --duration 2s"]);
 

@@ -86,7 +86,7 @@ fn a_kill_comes_between_two_system_calls_and_its_case_replays_and_shrinks() {
 fn a_power_loss_finds_a_wrong_order_of_syncs_and_shards_divide_the_sites() {
     let project = journal("shards", &(scenario("late-sync") + ONLY_SITES));
     for shard in ["--shard=1/2", "--shard=2/2"] {
-        let hunted = hunt(&project, &["--runs=220", shard], 0);
+        let hunted = project.hunt_shard(&format!("hunt s.toml --from=0 --runs=220 {shard}"));
         assert!(!sites(&hunted, "pending").is_empty(), "{hunted}");
     }
     let merged = project.command(&["merge", "--format=json"]);

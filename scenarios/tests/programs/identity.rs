@@ -97,7 +97,7 @@ fn neither_output_nor_a_move_is_a_change() {
     original.expect(&[&run[..], &["--out=cases", "--report=lib/run.html"]].concat(), 1);
     shell(&original, "mv cases/*.toml lib/case.toml");
     original.expect(&hunt, 1);
-    original.expect(&[&run[..], &["--shard=1/2", "--out=shards"]].concat(), 0);
+    original.command(&[&run[..], &["--shard=1/2", "--out=shards"]].concat());
     original.expect(&["inspect", "lib/case.toml", "--export=dump"], 0);
     original.expect(&["ci", "app.toml", "--junit=junit.xml", "--json=ci.json", "--summary=ci.md"], 1);
     original.expect(&["replay", "lib/case.toml", "--trace=lib/trace.ndjson"], 1);
@@ -105,7 +105,7 @@ fn neither_output_nor_a_move_is_a_change() {
     let copy = Project(folder("programs-identity-moved"));
     shell(&copy, "cp -r ../programs-identity-output/. .; rm -r ../programs-identity-output");
     assert_has(&copy.expect(&hunt, 1), "1 run already completed");
-    copy.expect(&[&run[..], &["--shard=2/2", "--out=shards"]].concat(), 0);
+    copy.command(&[&run[..], &["--shard=2/2", "--out=shards"]].concat());
     assert!(!copy.expect(&["merge", "shards"], 1).contains("warning: the files"));
     let replayed = copy.expect(&["replay", "lib/case.toml"], 1);
     assert_has(&replayed, "app.sh lib on-term.sh lib/index.html /copied/app.sh");

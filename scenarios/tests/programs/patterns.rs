@@ -128,7 +128,7 @@ impl System {
         let hunt = |(index, shards): (usize, usize)| {
             let options =
                 format!("--from={seed} --runs={shards} --shard={}/{shards} --out=out-{seed}-{mistake}", index + 1);
-            self.project.json(&format!("hunt s.toml {options}"), 0)
+            self.project.hunt_shard(&format!("hunt s.toml {options}"))
         };
         // The order depends on the cost of the run without faults, so it may be another.
         let hunted = hunt(index_in(&self.list));
@@ -272,7 +272,7 @@ fn a_hunt_says_how_far_it_got_and_merged_shards_add_up() {
     file(&project.0, "s.toml", &services(""));
     let tried = |hunted: Value| BTreeSet::from_iter((0..all).filter(|index| patterns(&hunted)[*index]["cost"] != 0));
     let [one, other] = ["1/2", "2/2"]
-        .map(|shard| tried(project.json(&format!("hunt s.toml --from=0 --runs=4 --shard={shard} --out=shards"), 0)));
+        .map(|shard| tried(project.hunt_shard(&format!("hunt s.toml --from=0 --runs=4 --shard={shard} --out=shards"))));
     assert!(one.len() > 2 && other.len() > 2 && one.is_disjoint(&other), "{one:?} {other:?}");
     assert_eq!(tried(project.json("merge shards --out=merged", 0)), &one | &other);
 }

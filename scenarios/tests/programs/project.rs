@@ -45,6 +45,15 @@ impl Project {
         serde_json::from_str(&output.stdout).expect("JSON")
     }
 
+    /// Runs one shard of a hunt, which must fail if and only if it finds something.
+    pub(crate) fn hunt_shard(&self, line: &str) -> Value {
+        let output = self.command(&[&line.split(' ').collect::<Vec<_>>()[..], &["--format=json"]].concat());
+        let hunted: Value = serde_json::from_str(&output.stdout).expect("JSON");
+        let has_failed = hunted["found"].as_array().expect("findings").iter().any(|found| found["expected"] != true);
+        assert_eq!(output.code == Some(1), has_failed, "{}{}", output.stdout, output.stderr);
+        hunted
+    }
+
     /// Returns the trace of seed 0.
     pub(crate) fn trace(&self, scenario: &str) -> Vec<Value> {
         let lines = self.command(&["trace", &file(&self.0, "s.toml", scenario), "--seed=0", "--as=json"]);

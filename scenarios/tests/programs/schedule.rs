@@ -115,7 +115,7 @@ fn a_class_that_fails_on_one_service_is_still_tried_on_another() {
 fn shards_keep_a_case_for_each_defect_and_a_finished_one_is_not_resumed() {
     let project = two_defects("shards", EXIT);
     for shard in ["1/2", "2/2"] {
-        let hunted = project.json(&format!("hunt s.toml --from=0 --runs=100 --shard={shard} --out=shards"), 0);
+        let hunted = project.hunt_shard(&format!("hunt s.toml --from=0 --runs=100 --shard={shard} --out=shards"));
         assert!(!hunted.to_string().contains("unfinished-list"), "{hunted}");
     }
     let cases = cases(&project.json("merge shards --out=merged", 1));

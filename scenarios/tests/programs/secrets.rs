@@ -75,7 +75,7 @@ fn no_output_has_a_secret() {
     assert!(found.contains("environment files: LEVEL, REGION, USE_AUTH\n"), "{found}");
     assert!(found.contains("cannot reach db://app:***@db"), "{found}");
     run(&project, "run app.toml --explain-seed 0", &[], &[0]);
-    run(&project, "run app.toml --shard 1/1", &[], &[0]);
+    run(&project, "run app.toml --shard 1/1", &[], &[1]);
     run(&project, "merge --out shaketable-out/merged", &[], &[1]);
     run(&project, "hunt app.toml --strategy file --runs 1", &[], &[1]);
     run(&project, &format!("replay {CASE} --trace shaketable-out/trace.ndjson"), &[], &[1]);

@@ -34,8 +34,7 @@ fn project(name: &str, server: &str) -> Project {
 
 /// Runs a shard, and returns its folder.
 fn shard(project: &Project, number: u64) -> String {
-    let result = project.json(&format!("{HUNT} --shard={number}/2 --out=shards"), 0);
-    assert_eq!(result["exit"], 0, "the process has exited with 0");
+    let result = project.hunt_shard(&format!("{HUNT} --shard={number}/2 --out=shards"));
     result["folder"].as_str().expect("a folder").to_owned()
 }
 

@@ -53,7 +53,7 @@ fn shards_give_the_same_causes_examples_and_coverage() {
     let project = script("triage-shards", TWO_CRASHES, "log.sometimes.panic = 'panic'\nlog.sometimes.error = 'error'");
     let whole = report(&project, "run s.toml --seeds=3..13", "whole.md", 1);
     for shard in ["--shard=1/3", "--shard=2/3", "--shard=3/3"] {
-        project.expect(&["run", "s.toml", "--seeds=3..13", shard, "--out=shards"], 0);
+        project.command(&["run", "s.toml", "--seeds=3..13", shard, "--out=shards"]);
     }
     let merged = report(&project, "merge shards", "merged.md", 1);
     assert_eq!(whole.split_once("###").expect("sections").1, merged.split_once("###").expect("sections").1);

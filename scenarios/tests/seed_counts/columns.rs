@@ -181,7 +181,9 @@ fn jobs_and_shards_change_no_column_and_no_share() {
     let whole = pick(row(&directory, "run s.toml --jobs=1"));
     assert!(whole[0]["elections:n1"]["mean"] == 1 && whole[0]["elections:n2"]["count"] == SEEDS, "{whole:?}");
     assert_eq!(pick(row(&directory, "run s.toml --jobs=3")), whole);
-    (1..=3).for_each(|shard| drop(text(&directory, &format!("run s.toml --shard={shard}/3 --out=shards"), 0)));
+    (1..=3).for_each(|shard| {
+        drop(crate::common::json_in(&directory, &format!("run s.toml --shard={shard}/3 --out=shards")))
+    });
     assert_eq!(pick(row(&directory, "merge shards")), whole);
 }
 

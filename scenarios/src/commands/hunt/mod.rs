@@ -7,7 +7,6 @@ mod run;
 use std::io;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -19,7 +18,6 @@ use super::{fresh, refuse};
 use crate::cli::number::{number, number_in};
 use crate::cli::shard::Part;
 use crate::cli::{Format, Look, Search};
-use crate::guard::interrupt;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::heartbeat;
 use crate::output::junit::Junit;
@@ -37,6 +35,7 @@ use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::{
     Build, Earlier, Identity, Merged, State, Store, Waivers, check_readable, lost_failure, recall, shard_folder,
 };
+use crate::sweep::shards::Executable;
 use crate::triage::{Baseline, Collector};
 use run::{Limits, Opened, run, warn};
 
@@ -69,8 +68,7 @@ pub(crate) struct HuntArgs {
     #[arg(long)]
     pub(crate) fail_fast: bool,
 
-    /// Fault generation strategy [default: auto if a scenario omits `nodes` or `duration`, guided
-    /// if all scenarios run programs, otherwise mixed]
+    /// Fault generation strategy [default: guided if all scenarios run programs, otherwise auto]
     #[arg(long, value_enum, value_name = "HOW")]
     pub(crate) strategy: Option<Search>,
 
@@ -202,9 +200,8 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         Limits { runs, lasting: lasting.map(Duration::from), jobs: args.jobs, fails_fast: args.fail_fast, waivers };
     let is_shard = args.part.chosen().is_ok_and(|shard| shard.is_some());
     run(opened, limits, &output, &|exit| {
-        // A batch system would retry a shard that reports its failures by its exit code.
-        let is_complete = !interrupt::handle().load(Ordering::Relaxed);
-        let exit = if is_shard && is_complete { Exit::Pass } else { exit };
+        // Whether the evidence suffices depends on the other shards too, so `merge` judges that.
+        let exit = if is_shard && exit == Exit::NothingTested { Exit::Pass } else { exit };
         if args.functions.write() { exit } else { exit.or(Exit::Usage) }
     })
 }
@@ -229,14 +226,8 @@ pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Resu
 fn load(paths: &[PathBuf], search: Option<Search>, output: &Output<'_>) -> Result<(Vec<Scenario>, Search), LoadError> {
     let mut scenarios = read_all(paths, &output.tables, stderr_style(output.look.color) == Style::Color)?;
     scenarios.iter_mut().for_each(|scenario| scenario.plan.remove_sequence());
-    let default = if scenarios.iter().all(|scenario| scenario.protocol.hosted) {
-        Search::Guided
-    } else if scenarios.iter().any(|scenario| scenario.freedom.is_minimal()) {
-        Search::Drawn(Strategy::Auto)
-    } else {
-        Search::default()
-    };
-    let search = search.unwrap_or(default);
+    let runs_programs = scenarios.iter().all(|scenario| scenario.protocol.hosted);
+    let search = search.unwrap_or(if runs_programs { Search::Guided } else { Search::Drawn(Strategy::Auto) });
     for scenario in &mut scenarios {
         let is_dense = search == Search::Guided && scenario.has_dense_faults();
         scenario.strategy = if is_dense { Strategy::Auto } else { search.strategy() };
@@ -266,7 +257,8 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     let mut folder = args.out.clone().unwrap_or_else(|| Path::new(OUT).join(identity.name()));
     folder.extend(shard.map(shard_folder));
     let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
-    let build = Build { scenarios: &scenarios, is_guided: search == Search::Guided };
+    let build =
+        Build { scenarios: &scenarios, is_guided: search == Search::Guided, executable: Executable::current()? };
     heartbeat::set_status("running without faults");
     // The store identifies the build by its run without faults.
     let reminder = (!output.look.quiet && scenarios.iter().any(Scenario::has_suite)).then(|| {
@@ -303,12 +295,13 @@ fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<(Opene
     };
     let (scenarios, search) = load(&merged.identity.paths(), search, output).map_err(with_help)?;
     let identity = Identity::new(&scenarios, &search.name());
-    let build = Build { scenarios: &scenarios, is_guided: search == Search::Guided };
+    let build =
+        Build { scenarios: &scenarios, is_guided: search == Search::Guided, executable: Executable::current()? };
     merged.check_scenarios(&identity)?;
     let mut refusal = match &merged.mixture {
         Some(why) => Some((Exit::Nondeterministic, why.clone())),
         None => merged
-            .local_changes(&identity, build)
+            .local_changes(build)
             .map(|why| (Exit::Usage, format!("the runs of this hunt do not count here: {why}"))),
     };
     let folder = out.join(identity.name());

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use super::Run;
+use super::{Run, SeedArg};
 use crate::execution::parallel::threads;
 use crate::guard;
 use crate::guard::interrupt;
@@ -35,9 +35,11 @@ pub(super) fn count_within(args: &Run, tasks: &[Task<'_>], cases: &mut Cases, pr
         has_failed |= swept.done.failing > 0;
         if !interrupt.load(Ordering::Relaxed) {
             swept.done.left = 0;
-            // The limit is a normal end, so the seeds that ran are a sample, as with `--seeds`.
+            // Random seeds are a sample of any size, and a failure decides the result. Otherwise
+            // the seeds that are left make it inconclusive.
+            let is_complete = matches!(args.seeds, Some(SeedArg::Random(_))) || (args.fail_fast && has_failed);
             for (part, task) in swept.parts.iter_mut().zip(rows) {
-                if part.counts.ran > 0 && matches!(task.scenario.expect.verdict, Expected::Pass) {
+                if is_complete && part.counts.ran > 0 && matches!(task.scenario.expect.verdict, Expected::Pass) {
                     part.terms.asked = part.counts.ran;
                 }
             }

@@ -65,7 +65,8 @@ pub(crate) struct Run {
 
     /// Start no further seed after this much time, such as `10min`
     ///
-    /// Each scenario is judged by the seeds that ran. If one got none, the result is inconclusive.
+    /// If seeds are left, the result is inconclusive unless one has failed. With `--seeds
+    /// random:N`, each scenario is judged by the seeds that ran.
     #[arg(long = "for", conflicts_with_all = ["shard", "shard_index"], value_name = "TIME")]
     pub(crate) lasting: Option<Span>,
 

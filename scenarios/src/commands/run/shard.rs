@@ -8,7 +8,7 @@ use shaketable_reports::{Exit, counted};
 use super::{Run, SeedArg};
 use crate::cases::case_format;
 use crate::cli::{Format, Look};
-use crate::commands::warn;
+use crate::commands::{refuse, warn};
 use crate::execution::parallel::threads;
 use crate::guard::interrupt;
 use crate::output::atomic_file::write_atomic;
@@ -17,7 +17,8 @@ use crate::output::terminal::{print, tell};
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
-use crate::sweep::shards::{Shard, Sheet, probes};
+use crate::sweep::counts::Part;
+use crate::sweep::shards::{Executable, Shard, Sheet, probes};
 use crate::sweep::{Swept, Task, count};
 
 /// Returns the chosen shard. `None` for the whole sweep.
@@ -40,6 +41,10 @@ pub(super) fn chosen(args: &Run) -> Result<Option<Shard>, String> {
 /// # Errors
 /// If the result cannot be printed.
 pub(super) fn run(shard: Shard, tasks: Vec<Task<'_>>, args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
+    let executable = match Executable::current() {
+        Ok(executable) => Some(executable),
+        Err(error) => return Ok(refuse(&error.into())),
+    };
     tasks.iter().for_each(|task| task.scenario.runtime.track_inputs());
     let probes = probes(tasks.iter().map(|task| (task.scenario, task.seeds.start)));
     let tasks: Vec<_> = tasks.into_iter().enumerate().map(|(place, task)| task.shared(place, shard)).collect();
@@ -63,7 +68,7 @@ pub(super) fn run(shard: Shard, tasks: Vec<Task<'_>>, args: &Run, look: &Look, t
     if systems.iter().all(SystemIdentity::is_empty) {
         systems.clear();
     }
-    let sheet = Sheet { shard, probes, systems, parts };
+    let sheet = Sheet { shard, executable, probes, systems, parts };
     let path = args.out.join(sheet.file_name());
     if let Err(error) = write_atomic(&path, &sheet.render()) {
         tell(&format!("error: cannot write {}: {error}\n", path.display()));
@@ -84,5 +89,19 @@ pub(super) fn run(shard: Shard, tasks: Vec<Task<'_>>, args: &Run, look: &Look, t
             format!("{told:#}\n")
         }
     })?;
-    Ok(Exit::Pass)
+    Ok(exit(&sheet.parts, done.failing))
+}
+
+/// Returns what the runs of one shard show by themselves. Whether the evidence suffices depends on
+/// the other shards too, so `merge` judges that.
+fn exit(parts: &[Part], failing: usize) -> Exit {
+    if parts.iter().any(|part| part.counts.wavering.is_some()) {
+        Exit::Nondeterministic
+    } else if failing > 0 {
+        Exit::Violation
+    } else if parts.iter().any(|part| part.counts.inconclusive.is_some()) {
+        Exit::Inconclusive
+    } else {
+        Exit::Pass
+    }
 }

@@ -56,10 +56,9 @@ impl Scenario {
         met.into_iter().for_each(|conditional| conditional.guarantee.require(&mut self.plan));
     }
 
-    /// Each seed drops some of the file's faults anyway, so a restriction may drop more.
     fn may_become(&self, restricted: &Restricted) -> bool {
         restricted.params.iter().all(|param| self.freedom.may_sample(self.protocol.name, param))
-            && restricted.tables.iter().all(|table| *table == "fault" || !self.freedom.states(table))
+            && restricted.tables.iter().all(|table| !self.freedom.states(table))
             && self.misfits(&restricted.args, &restricted.plan).is_empty()
     }
 }

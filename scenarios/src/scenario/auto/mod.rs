@@ -82,6 +82,9 @@ const EXCLUSIVE: [(&str, &[(&str, u64)]); 2] = [
 /// The mechanisms that a run with several modes adds.
 const COMBINED: &[(&str, u64)] = &[("modes", 100), ("boundaries", 50)];
 
+/// One of this many seeds adds nothing to the faults that the file states.
+const AS_WRITTEN: u64 = 8;
+
 /// The most modes of one run.
 const MAX_MODES: u64 = 3;
 
@@ -211,7 +214,21 @@ impl Scenario {
 
     /// Returns the mechanisms that the `auto` strategy selects for a seed.
     pub(crate) fn selected_mechanisms(&self, seed: Seed) -> Vec<&'static str> {
-        self.select(&mut seed.stream("auto")).0
+        if self.runs_as_written(seed) { Vec::new() } else { self.select(&mut seed.stream("auto")).0 }
+    }
+
+    /// Returns whether the `auto` strategy leaves the file unchanged for a seed. Further faults may
+    /// undo what the stated ones set up, and a hunt must not miss a failure that a sweep finds.
+    pub(super) fn runs_as_written(&self, seed: Seed) -> bool {
+        self.samples_mechanisms() && !self.plan.faults.is_empty() && seed.stream("as written").below(AS_WRITTEN) == 0
+    }
+
+    /// Generates the faults of a file that describes no experiment: it omits `nodes` or `duration`,
+    /// and states neither what happens nor what is expected.
+    pub(crate) fn with_faults_if_open(self) -> Scenario {
+        let is_described = ["fault", "swarm.faults", "clients.script", "expect"].map(|key| self.freedom.states(key));
+        let is_open = self.freedom.is_minimal() && !is_described.contains(&true);
+        Scenario { strategy: if is_open { Strategy::Auto } else { self.strategy }, ..self }
     }
 
     fn select(&self, rng: &mut Stream) -> Selection {
@@ -249,7 +266,6 @@ impl Scenario {
         let modes = if has_mode { self.sample_modes(count, &swarm, rng) } else { Vec::new() };
         let checks_guarantees = selection.has("guarantees") && self.freedom.is_minimal();
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..self.clone() };
-        run.plan.faults.retain(|_| sample::percent(rng, 50));
         let time_scale = setup::sample(&mut run, &selection, &modes, &swarm, seed);
 
         let model = run.fault_model();
@@ -260,7 +276,7 @@ impl Scenario {
         let messages = focus.map(|mode| mode.messages).filter(|kinds| !kinds.is_empty()).unwrap_or(model.messages);
         let scaled = FaultModel { patience: time_scale, under_way, messages, ..model.clone() };
         let mut schedule = Schedule::new(&run, &scaled, focus, rng);
-        if selection.has("aimed") && run.plan.faults.is_empty() {
+        if selection.has("aimed") {
             schedule.adopt(aimed(&run.plan, &model, seed, 0));
             // Other faults would undo what the sequence has set up.
             selection.0.retain(|name| *name == "late-messages");

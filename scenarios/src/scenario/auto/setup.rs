@@ -8,7 +8,7 @@ use shaketable_sim::plan::guarantee::LEASES;
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::Mode;
 use shaketable_sim::rng::{Delay, Seed, Stream};
-use shaketable_sim::swarm::{Swarm, TunableParam};
+use shaketable_sim::swarm::{Swarm, TunableParam, Which};
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::sample::{log_uniform, multiple, percent, scale, weighted};
@@ -48,7 +48,10 @@ pub(super) fn sample(run: &mut Scenario, selection: &Selection, modes: &[Mode], 
     if !run.freedom.is_minimal() {
         if selection.has("parameters") {
             let own = run.clone();
-            run.config = own.draw_config(swarm, &own.plan, seed);
+            let is_omitted = |name: &&str| !own.freedom.states(&format!("{}.{name}", own.protocol.name));
+            let names = own.protocol.dials.iter().map(|tunable| tunable.param).filter(|name| swarm.config.has(name));
+            let config = Which::These(names.filter(is_omitted).map(str::to_owned).collect());
+            run.config = own.draw_config(&Swarm { config, ..swarm.clone() }, &own.plan, seed);
             run.extend_bound(&own);
         }
         return time_scale(run, rng);

@@ -16,7 +16,7 @@ use crate::output::shell::{quoted, quoted_word};
 use crate::output::terminal::tell_once;
 use crate::programs::keys::PROGRAM;
 use crate::scenario::Scenario;
-use crate::scenario::files::{is_example, read_or_embedded};
+use crate::scenario::files::{EXAMPLES, read_or_embedded};
 use crate::scenario::load::{is_saved_case, load, raw};
 use crate::scenario::tables::Tables;
 
@@ -202,11 +202,8 @@ impl<'a> CaseFile<'a> {
         let (origin, generated) = (Selection::of(name.as_ref()), self.recorded("scenario-text"));
         let root = project::root_of(&directory, &origin.file, location, generated.is_some()).unwrap_or(Path::new(""));
         // Messages name the origin as the user does.
-        let origin = origin.below(root.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(root));
-        // A location shows that the origin was the project's own file, which no example replaces.
-        if location.is_some() && self.path.exists() && is_example(&origin.file, self.tables) {
-            return Err(StoredCopy::OriginGone);
-        }
+        let root = root.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(root);
+        let origin = if origin.file.starts_with(EXAMPLES) { origin } else { origin.below(root) };
         // The origin may have been a pipe.
         let is_file = origin.file.is_file() || !(origin.file.exists() || crate::input::is_stdin(&origin.file));
         let read = || is_file.then(|| read_or_embedded(&origin.name(), self.tables))?.ok();

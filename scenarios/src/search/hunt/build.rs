@@ -1,17 +1,18 @@
-//! Tells builds apart by the digests of one run of each protocol.
+//! Tells builds apart: by their executables, and their hosts by one run of each protocol.
 
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sorted::Set;
 
 use super::calm_run::calm_run;
 use crate::scenario::Scenario;
-use crate::sweep::shards::{Probe, probes};
+use crate::sweep::shards::{Executable, Probe, probes};
 
 /// This build of the simulator and of the tested systems.
 #[derive(Clone, Copy)]
 pub(crate) struct Build<'a> {
     pub(crate) scenarios: &'a [Scenario],
     pub(crate) is_guided: bool,
+    pub(crate) executable: Executable,
 }
 
 impl Build<'_> {
@@ -31,17 +32,4 @@ impl Build<'_> {
         };
         self.scenarios.iter().filter(|scenario| known.insert(scenario.protocol.name)).flat_map(probe).collect()
     }
-
-    /// Returns whether this build has the stored probes of a hunt from this seed.
-    pub(super) fn reproduces(self, base: u64, stored: &[Probe]) -> bool {
-        if has_calm_run(stored) {
-            return stored == self.probes(base);
-        }
-        // Released versions have probed programs like any other protocol.
-        stored == probes(self.scenarios.iter().map(|scenario| (scenario, scenario.seeds.start)))
-    }
-}
-
-pub(super) fn has_calm_run(probes: &[Probe]) -> bool {
-    probes.iter().any(|probe| probe.is_calm_run)
 }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use shaketable_reports::Exit;
 use shaketable_sim::sort::CompactSort;
 
-use super::build::{Build, has_calm_run};
+use super::build::Build;
 use super::finds::file_name;
 use super::ledger;
 use super::recall::case_files;
@@ -39,8 +39,6 @@ struct ShardState {
 pub(crate) struct Merged {
     pub(crate) identity: Identity,
     pub(crate) base: u64,
-    /// The probes of the shards: of one kind, or of two if a released version has begun some.
-    probes: Vec<Vec<Probe>>,
     /// Why the runs of the shards cannot be added up, if they have tested different systems.
     pub(crate) mixture: Option<String>,
     /// The shards that were stopped before the end of their budget.
@@ -103,20 +101,17 @@ impl Merged {
     /// If they belong to several hunts, or if a shard is missing.
     pub(crate) fn read(files: &[PathBuf]) -> Result<Merged, Refusal> {
         let mut shards = files.iter().map(|file| ShardState::read(file)).collect::<Result<Vec<_>, _>>()?;
-        let (mut probes, mut mixture): (Vec<Vec<Probe>>, _) = (Vec::new(), None);
+        let mut mixture = None;
         for other in &shards {
             if let Some(why) = other.mismatch(&shards[0]) {
                 let why = format!("{why} (compared with {})", shards[0].folder.display());
                 return Err(refuse(Exit::Usage, &other.folder, &why));
             }
-            let own = &other.record.hunt.probes;
-            let known = probes.iter().find(|known| has_calm_run(known) == has_calm_run(own));
-            if known.is_some_and(|known| Probe::differ_by_limit(known, own)) {
+            let (first, own) = (&shards[0].record.hunt, &other.record.hunt);
+            if first.executable == own.executable && Probe::differ_by_limit(&first.probes, &own.probes) {
                 return Err(Refusal::of_host_limit(&shards[0].folder, &other.folder));
-            } else if known.is_some_and(|known| known != own) || other.record.hunt.tool != shards[0].record.hunt.tool {
+            } else if first != own {
                 mixture.get_or_insert_with(|| cannot_add(&other.folder, OTHER_BUILD));
-            } else if known.is_none() {
-                probes.push(own.clone());
             }
         }
         let unlisted = shards.iter().flat_map(ShardState::unlisted_cases).collect();
@@ -130,7 +125,7 @@ impl Merged {
         let stopped_shards = shards.iter().filter(|one| one.record.state.is_unfinished).map(|one| one.shard).collect();
         let identity = hunt.clone();
         let mut merged =
-            Merged { identity, base: *base, probes, mixture, stopped_shards, unlisted, state, folders: Vec::new() };
+            Merged { identity, base: *base, mixture, stopped_shards, unlisted, state, folders: Vec::new() };
         shards.into_iter().for_each(|shard| merged.add(shard));
         merged.state.merged_runs = merged.state.runs();
         Ok(merged)
@@ -189,9 +184,8 @@ impl Merged {
     }
 
     /// Says why the runs of the shards say nothing about the build on this machine, if so.
-    pub(crate) fn local_changes(&self, identity: &Identity, build: Build<'_>) -> Option<String> {
-        let is_same =
-            identity.tool == self.identity.tool && self.probes.iter().all(|probes| build.reproduces(self.base, probes));
+    pub(crate) fn local_changes(&self, build: Build<'_>) -> Option<String> {
+        let is_same = self.identity.is_of_build(build, self.base);
         let changes =
             self.state.changes(build.scenarios).map(|files| format!("the tested system has changed ({files})"));
         changes.or_else(|| (!is_same).then(|| OTHER_BUILD.to_owned()))

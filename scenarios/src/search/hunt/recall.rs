@@ -87,7 +87,22 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
         }
         _ => true,
     });
+    // A start that was killed while it replaced a case has left both. After a restart, they may
+    // stand for failures that this build has not told apart yet.
+    if state.runs() > 0 {
+        remove_superseded(state, &store.folder, &valid);
+    }
     troubles
+}
+
+/// Removes those of the counted cases that no finding keeps, if a hunt has written all that are
+/// kept. A file of the user's may be a scratch copy.
+fn remove_superseded(state: &State, folder: &Path, counted: &Set<String>) {
+    let is_kept = |name: &&String| state.finds.iter().any(|find| find.kept.evidence == Evidence::Case((*name).clone()));
+    let (kept, superseded): (Vec<&String>, Vec<&String>) = counted.iter().partition(is_kept);
+    if kept.iter().all(|name| ledger::owns(folder, name)) {
+        superseded.into_iter().for_each(|name| ledger::remove(folder, name));
+    }
 }
 
 /// Returns the unexpected findings that have a case, each with its file name.

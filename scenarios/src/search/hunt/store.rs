@@ -14,11 +14,11 @@ use shaketable_sim::digest::digest_of;
 use super::build::Build;
 use super::state::State;
 use crate::input;
-use crate::output::atomic_file::write_atomic;
+use crate::output::atomic_file::{remove_leftovers, write_atomic};
 use crate::output::destination::{create_folder, require_regular};
 use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::scenario::Scenario;
-use crate::sweep::shards::{Probe, Shard};
+use crate::sweep::shards::{Executable, Probe, Shard};
 
 /// The name of the state file.
 pub(super) const FILE: &str = "hunt.json";
@@ -35,8 +35,11 @@ pub(crate) struct Identity {
     pub(crate) strategy: String,
     /// Each scenario, with the digest of its text.
     scenarios: Vec<(String, String)>,
-    /// The results of this build for one run of each protocol. Another build continues with the
-    /// cases, but not with the counts.
+    /// The executable. Another one continues with the cases, but not with the counts. Older states
+    /// have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) executable: Option<Executable>,
+    /// Its results for one run of each protocol.
     pub(super) probes: Vec<Probe>,
     /// The shard, as in `--shard`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -44,7 +47,7 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Returns the identity of a hunt of these scenarios. [`Store::open`] adds the probes.
+    /// Returns the identity of a hunt of these scenarios. [`Store::open`] adds the build.
     pub(crate) fn new(scenarios: &[Scenario], strategy: &str) -> Identity {
         let scenario =
             |scenario: &Scenario| (scenario.path.display().to_string(), format!("{:016x}", digest_of(&scenario.text)));
@@ -52,6 +55,7 @@ impl Identity {
             tool: env!("CARGO_PKG_VERSION").to_owned(),
             strategy: strategy.to_owned(),
             scenarios: scenarios.iter().map(scenario).collect(),
+            executable: None,
             probes: Vec::new(),
             shard: None,
         }
@@ -59,6 +63,13 @@ impl Identity {
 
     pub(crate) fn of_shard(self, shard: Option<Shard>) -> Identity {
         Identity { shard: shard.map(|shard| shard.to_string()), ..self }
+    }
+
+    /// Returns whether this build has counted the runs of the stored hunt from this seed.
+    pub(super) fn is_of_build(&self, build: Build<'_>, base: u64) -> bool {
+        self.tool == env!("CARGO_PKG_VERSION")
+            && self.executable == Some(build.executable)
+            && self.probes == build.probes(base)
     }
 
     pub(super) fn shard(&self) -> Option<Shard> {
@@ -74,7 +85,7 @@ impl Identity {
     pub(crate) fn name(&self) -> String {
         /// The version that the names of existing folders were made with.
         const FIRST_VERSION: &str = "0.1.0";
-        let Identity { tool: _, strategy, scenarios, probes: _, shard: _ } = self;
+        let Identity { tool: _, strategy, scenarios, executable: _, probes: _, shard: _ } = self;
         let text =
             serde_json::to_string(&(FIRST_VERSION, strategy, scenarios)).expect("names and digests can be written");
         format!("hunt-{:08x}", digest_of(&text) >> 32)
@@ -116,11 +127,14 @@ impl Record {
         if self.hunt.tool != identity.tool {
             return format!("the simulator has changed from version {} to {}", self.hunt.tool, identity.tool);
         }
+        if self.hunt.executable != Some(build.executable) {
+            return "this is a different build of the simulator or the tested system".to_owned();
+        }
         let has_inputs = self.state.lanes.iter().any(|lane| !lane.system.is_empty());
         let suspects = match self.state.changes(build.scenarios) {
             Some(changes) => return format!("the tested system has changed ({changes})"),
-            None if has_inputs => "no file that it read has changed, but the simulator or the host may have",
-            None => "the code of the simulator or of the tested system has changed",
+            None if has_inputs => "no file that it read has changed, but the host may have",
+            None => "the tested code depends on its host or its environment",
         };
         format!("a repeated run has other events than before ({suspects})")
     }
@@ -176,6 +190,8 @@ impl Store {
             }
             Err(TryLockError::Error(error)) => return Err(cannot(error)),
         }
+        remove_leftovers(&path);
+        identity.executable = Some(build.executable);
         let cannot_resume = |why: String| {
             format!(
                 "error: cannot resume from {}: {why}\n  = help: choose another directory with `--out`, or \
@@ -189,9 +205,7 @@ impl Store {
             Ok(text) => Some(read(&text, &identity).map_err(cannot_resume)?),
         };
         let (base, earlier) = match record {
-            Some(Record { hunt, base, state })
-                if hunt.tool == identity.tool && build.reproduces(base, &hunt.probes) =>
-            {
+            Some(Record { hunt, base, state }) if hunt.is_of_build(build, base) => {
                 if from.is_some_and(|from| from != base) {
                     return Err(cannot_resume(format!("it belongs to a hunt that started at seed {base}")));
                 }
@@ -240,7 +254,9 @@ pub(super) fn write(record: &Record) -> String {
 /// If the hunt cannot resume from it: the reason.
 pub(super) fn read(text: &str, identity: &Identity) -> Result<Record, String> {
     let record = parse(text)?;
-    identity.difference(&record.hunt).map_or(Ok(record), Err)
+    // Another build may have had another default strategy, and its runs do not count anyway.
+    let strategy = if record.hunt.executable == identity.executable { &record.hunt } else { identity }.strategy.clone();
+    identity.difference(&Identity { strategy, ..record.hunt.clone() }).map_or(Ok(record), Err)
 }
 
 /// Reads the state file of any hunt.

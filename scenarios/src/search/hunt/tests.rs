@@ -55,7 +55,10 @@ fn hunt_with(
 }
 
 fn identify<'a>(scenarios: &'a [Scenario], strategy: &str) -> (Identity, Build<'a>) {
-    (Identity::new(scenarios, strategy), Build { scenarios, is_guided: false })
+    (
+        Identity::new(scenarios, strategy),
+        Build { scenarios, is_guided: false, executable: crate::sweep::shards::Executable::current().unwrap() },
+    )
 }
 
 fn open(folder: &Path, scenarios: &[Scenario], fresh: u64) -> Result<(Store, Earlier), String> {

@@ -123,7 +123,11 @@ fn same_sweep((at, one): &Read, (there, other): &Read) -> Result<(), Refusal> {
     } else {
         return Ok(());
     };
-    let text = format!("error: {} and {} belong to different sweeps: {difference}\n", at.display(), there.display());
+    let (at, there, sweep, count) = (at.display(), there.display(), one.sweep(), one.shard.count());
+    let text = format!(
+        "error: {at} and {there} belong to different sweeps: {difference}\n  = help: merge each sweep on its own, or \
+         remove the files of an outdated one; those of the first are `shard-{sweep:016x}-*-of-{count:04}.ndjson`\n"
+    );
     Err(Refusal { exit: Exit::Usage, text })
 }
 
@@ -145,7 +149,13 @@ fn difference(one: &[Part], other: &[Part]) -> String {
 }
 
 fn same_build((at, one): &Read, (there, other): &Read) -> Result<(), Refusal> {
-    if one.probes == other.probes {
+    if one.executable != other.executable {
+        let (at, there) = (at.display(), there.display());
+        let text = format!(
+            "error: {at} and {there} come from different builds\n  = help: run all shards with one executable\n"
+        );
+        return Err(Refusal { exit: Exit::Nondeterministic, text });
+    } else if one.probes == other.probes {
         return Ok(());
     } else if Probe::differ_by_limit(&one.probes, &other.probes) {
         return Err(Refusal::of_host_limit(at, there));

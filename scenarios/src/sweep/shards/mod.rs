@@ -5,6 +5,7 @@
 //! - Each shard writes its results into one file ([`sheet`]). All files together give ([`merge()`])
 //!   the same results as one run of the whole sweep.
 
+mod executable;
 mod merge;
 mod sheet;
 
@@ -13,6 +14,7 @@ use std::num::NonZeroU32;
 use std::ops::Range;
 use std::str::FromStr;
 
+pub(crate) use executable::Executable;
 pub(crate) use merge::{Refusal, merge, merge_systems, none_missing};
 pub(crate) use sheet::{Flaw, Probe, Sheet, probes};
 

@@ -2,7 +2,7 @@
 //!
 //! 1. The header: `shaketable-shard` (the version of this format, 1), `tool`, `sweep` (a digest of
 //!    all scenarios with their texts and seeds), `shard`, `of`, `scenarios` (the number of lines
-//!    that follow), `probes` and, for programs, `systems`.
+//!    that follow), `executable`, `probes` and, for programs, `systems`.
 //! 2. One line per scenario, in the order of the sweep, with its `terms` (how it is judged) and
 //!    `counts` (the results of this shard's runs, with failing runs as complete cases).
 //! 3. `end`, the digest of everything before it, which reveals a damaged file.
@@ -18,7 +18,7 @@ use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sorted::Set;
 
-use super::Shard;
+use super::{Executable, Shard};
 use crate::execution::host_limits;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
@@ -39,6 +39,8 @@ const LIMITED: u64 = 0;
 pub(crate) struct Sheet {
     /// The shard.
     pub(crate) shard: Shard,
+    /// The executable that has run it. Older shards have none.
+    pub(crate) executable: Option<Executable>,
     /// The results of seeds that every shard runs.
     pub(crate) probes: Vec<Probe>,
     /// The tested system of each scenario. Empty if none runs programs.
@@ -47,8 +49,8 @@ pub(crate) struct Sheet {
     pub(crate) parts: Vec<Part>,
 }
 
-/// A run that every shard of a sweep and every start of a hunt repeats. Different digests mean
-/// different builds.
+/// A run that every shard of a sweep and every start of a hunt repeats. With one executable,
+/// different digests mean that the hosts differ, or that the run is nondeterministic.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Probe {
@@ -127,6 +129,8 @@ struct Head {
     shard: u32,
     of: NonZeroU32,
     scenarios: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    executable: Option<Executable>,
     probes: Vec<Probe>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     systems: Vec<SystemIdentity>,
@@ -147,9 +151,9 @@ impl Sheet {
         digest_of(&line(&terms))
     }
 
-    /// Returns the name of this shard's file.
+    /// Returns the name of this shard's file, which no shard of another sweep has.
     pub(crate) fn file_name(&self) -> String {
-        format!("shard-{:04}-of-{:04}.ndjson", self.shard.number(), self.shard.count())
+        format!("shard-{:016x}-{:04}-of-{:04}.ndjson", self.sweep(), self.shard.number(), self.shard.count())
     }
 
     /// Returns whether this is the name of a shard file.
@@ -166,6 +170,7 @@ impl Sheet {
             shard: u32::try_from(self.shard.number()).expect("no more shards than fit"),
             of: self.shard.count(),
             scenarios: self.parts.len() as u64,
+            executable: self.executable,
             probes: self.probes.clone(),
             systems: self.systems.clone(),
         };
@@ -209,7 +214,7 @@ impl Sheet {
         let head: Head = serde_json::from_str(lines.next()?).ok()?;
         let parts: Vec<Part> = lines.map(serde_json::from_str).collect::<Result<_, _>>().ok()?;
         let shard = Shard::new(head.shard, 1, head.of).ok()?;
-        let sheet = Sheet { shard, probes: head.probes, systems: head.systems, parts };
+        let sheet = Sheet { shard, executable: head.executable, probes: head.probes, systems: head.systems, parts };
         let plausible = sheet.parts.iter().all(|part| part.counts.are_plausible());
         (plausible && sheet.sweep() == head.sweep && sheet.parts.len() as u64 == head.scenarios).then_some(sheet)
     }

@@ -77,7 +77,7 @@ pub(super) fn sheet(scenarios: &[Scenario], choice: &Choice, shard: Shard, threa
     let never = AtomicBool::new(false);
     let swept = count(&tasks, NonZeroUsize::new(threads).unwrap(), &never, &mut cases, |_| {});
     assert_eq!((swept.done.left, cases.troubles.as_slice()), (0, [].as_slice()));
-    Sheet { shard, probes: probes(), systems: Vec::new(), parts: swept.parts }
+    Sheet { shard, executable: None, probes: probes(), systems: Vec::new(), parts: swept.parts }
 }
 
 /// Writes the shards of a sweep and reads them back, each with its file name.
@@ -291,10 +291,7 @@ fn shards_of_different_sweeps_are_told_apart_by_what_differs() {
     ] {
         let (exit, text) = with(two(), read);
         assert_eq!(exit, Exit::Usage);
-        assert!(
-            text.contains("belong to different sweeps: ") && text.ends_with(&format!(": {difference}\n")),
-            "{text}"
-        );
+        assert!(text.contains("belong to different sweeps: ") && text.contains(&format!(": {difference}\n")), "{text}");
     }
 }
 
@@ -307,7 +304,7 @@ fn two_that_should_be_the_same_and_are_not_are_nondeterministic() {
     twice.push((at.with_file_name("copy.ndjson"), again));
     let (exit, text) = refused(&twice);
     assert_eq!(exit, Exit::Nondeterministic);
-    assert_eq!(text, "error: shard-0001-of-0002.ndjson and copy.ndjson are both shard 1/2, but their results differ\n");
+    assert!(text.ends_with("-0001-of-0002.ndjson and copy.ndjson are both shard 1/2, but their results differ\n"));
 
     let mut builds = read(scenarios, &Choice::File, 2);
     builds[1].1.probes[0].digest += 1;
