@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use crate::common::file;
 use crate::programs::project::{Project, assert_has};
 use crate::programs::search::{hunt, script};
@@ -28,11 +29,11 @@ fn sites<'a>(hunted: &'a Value, result: &str) -> Vec<&'a str> {
 #[test]
 fn a_site_is_tolerated_only_when_all_its_trials_have_passed() {
     let project = journal("correct", &(scenario("none") + ONLY_SITES));
-    let early = hunt(&project, &["--runs=1"], 0);
+    let early = hunt(&project, &["--runs=1"], NOTHING_FOUND);
     let pending = sites(&early, "pending");
     assert!(pending.contains(&"rename state.new to state") && pending.contains(&"write log"), "{pending:?}");
-    let text = project.expect(&["hunt", "s.toml", "--runs=1"], 0);
-    assert_has(&text, &["0 of 24 crash sites tried, none failed;", "trials remain", "resume the hunt for about"]);
+    let text = project.expect(&["hunt", "s.toml", "--runs=1"], NOTHING_FOUND);
+    assert_has(&text, &["0 of 24 crash sites tried, none failed;", "trials remain", "with a budget for about"]);
     let text = project.expect(&["hunt", "s.toml", "--runs=70"], 0);
     assert!(text.contains("crash sites tried, none failed") && !text.contains("remain"), "{text}");
 }
@@ -42,12 +43,12 @@ fn a_run_packs_many_trials_and_merges_those_that_leave_the_same_files() {
     let project = Project::new("durable", "packs");
     let text = super::durability::scenario("rename", "ext4", &[]).replace("1500ms", "3s") + ONLY_SITES;
     file(&project.0, "s.toml", &text);
-    let pass = hunt(&project, &["--runs=3"], 0)["scenarios"][0]["crash-sites"].take();
+    let pass = hunt(&project, &["--runs=3"], NOTHING_FOUND)["scenarios"][0]["crash-sites"].take();
     let count = |key: &str| pass[key].as_u64().expect("a number");
     assert!(count("trials") - count("pending-trials") >= 20, "{pass}");
     // A kill at the start or the end of a sync is one after the write before it.
     let kills = journal("merged", &(scenario("none") + &ONLY_SITES.replace(", 'crash'", "")));
-    let hunted = hunt(&kills, &["--runs=40"], 0);
+    let hunted = hunt(&kills, &["--runs=40"], NOTHING_FOUND);
     let pass = &hunted["scenarios"][0]["crash-sites"];
     assert!(pass["trials"].as_u64() < Some(2 * sites(&hunted, "tolerated").len() as u64), "{pass}");
 }
@@ -116,8 +117,8 @@ fn ignored_disk_errors_are_found() {
     // Disk errors are then known to fail, so their single trials come last.
     let hunted = hunt(&project, &["--runs=100"], 1);
     assert_eq!(sites(&hunted, "failed"), ["sync state.new", "write state.new", "write state.new after a restart"]);
-    hunt(&journal("no-errors", &(scenario("ignores-errors") + ONLY_SITES)), &["--runs=36"], 0);
-    hunt(&journal("handled-errors", &(scenario("none") + &with_errors)), &["--runs=36"], 0);
+    hunt(&journal("no-errors", &(scenario("ignores-errors") + ONLY_SITES)), &["--runs=36"], NOTHING_FOUND);
+    hunt(&journal("handled-errors", &(scenario("none") + &with_errors)), &["--runs=36"], NOTHING_FOUND);
 }
 
 #[test]
@@ -127,7 +128,7 @@ fn the_first_trial_undoes_the_unsynced_writes_of_the_startup() {
     let keys = |more: &str| format!("start = 'ready'\nlog.ready = 'ready'\n{more}\n{ONLY_SITES}");
     let hunted = hunt(&script("startup-site", node, &keys("")), &["--runs=1"], 1);
     assert_eq!(sites(&hunted, "failed"), ["end of the start-up"]);
-    hunt(&script("synced-startup-site", node, &keys("sync-startup = true")), &["--runs=12"], 0);
+    hunt(&script("synced-startup-site", node, &keys("sync-startup = true")), &["--runs=12"], NOTHING_FOUND);
 }
 
 #[test]
@@ -149,7 +150,7 @@ fn operator_commands_add_their_sites() {
         "commands.compact = 'touch /data/compacted'\n{ONLY_SITES}\
          [[fault]]\nexec = {{ node = 'n1', command = 'compact', at = '1s' }}"
     );
-    let hunted = hunt(&script("command-sites", "", &keys), &["--runs=12"], 0);
+    let hunted = hunt(&script("command-sites", "", &keys), &["--runs=12"], NOTHING_FOUND);
     assert!(sites(&hunted, "tolerated").contains(&"create compacted"), "{hunted}");
 }
 

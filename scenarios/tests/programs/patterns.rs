@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::compiler::compile;
+use super::exit_codes::NOTHING_FOUND;
 use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
@@ -106,7 +107,7 @@ fn names(hunted: &Value) -> Vec<(String, String)> {
 impl System {
     pub(super) fn new(project: Project, scenario: fn(&str) -> String) -> System {
         file(&project.0, "s.toml", &scenario(""));
-        let hunted = project.json("hunt s.toml --from=0 --runs=1 --out=list", 0);
+        let hunted = project.json("hunt s.toml --from=0 --runs=1 --out=list", NOTHING_FOUND);
         System { project, scenario, list: names(&hunted) }
     }
 
@@ -242,7 +243,7 @@ fn a_scenario_limits_the_list() {
     let project = Project::new("ledger", "limits");
     let names = |name: &str, scenario: String| {
         file(&project.0, "s.toml", &scenario);
-        let hunted = project.json(&format!("hunt s.toml --from=0 --runs=1 --out={name}"), 0);
+        let hunted = project.json(&format!("hunt s.toml --from=0 --runs=1 --out={name}"), NOTHING_FOUND);
         let listed = hunted["scenarios"][0]["patterns"].as_array().cloned().unwrap_or_default();
         listed.iter().map(|one| one["name"].to_string()).collect::<String>()
     };
@@ -267,12 +268,12 @@ fn a_hunt_says_how_far_it_got_and_merged_shards_add_up() {
     file(&project.0, "s.toml", &services("few-reconnects"));
     let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=6"], 1);
     let progress = format!("of {all} fault patterns tried, 1 failed (db: restarts)");
-    assert_has(&text, &[&progress, "resume the hunt for about", "outages longer than 30min"]);
+    assert_has(&text, &[&progress, "with a budget for about", "outages longer than 30min"]);
 
     file(&project.0, "s.toml", &services(""));
     let tried = |hunted: Value| BTreeSet::from_iter((0..all).filter(|index| patterns(&hunted)[*index]["cost"] != 0));
     let [one, other] = ["1/2", "2/2"]
         .map(|shard| tried(project.hunt_shard(&format!("hunt s.toml --from=0 --runs=4 --shard={shard} --out=shards"))));
     assert!(one.len() > 2 && other.len() > 2 && one.is_disjoint(&other), "{one:?} {other:?}");
-    assert_eq!(tried(project.json("merge shards --out=merged", 0)), &one | &other);
+    assert_eq!(tried(project.json("merge shards --out=merged", NOTHING_FOUND)), &one | &other);
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use serde_json::Value;
 
 use super::compiler::{STRICT, compile};
+use super::exit_codes::assert_exit;
 use crate::common::{self, Output, file, folder};
 
 /// A folder with a compiled program in it.
@@ -29,7 +30,7 @@ impl Project {
 
     pub(crate) fn expect(&self, args: &[&str], code: i32) -> String {
         let Output { stdout, stderr, code: actual } = self.command(args);
-        assert_eq!(actual, Some(code), "{args:?}\n{stdout}{stderr}");
+        assert_exit(actual, code, &format!("{args:?}\n{stdout}{stderr}"));
         stdout + &stderr
     }
 
@@ -41,7 +42,7 @@ impl Project {
     #[track_caller]
     pub(crate) fn json(&self, line: &str, code: i32) -> Value {
         let output = self.command(&[&line.split(' ').collect::<Vec<_>>()[..], &["--format=json"]].concat());
-        assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
+        assert_exit(output.code, code, &format!("{}{}", output.stdout, output.stderr));
         serde_json::from_str(&output.stdout).expect("JSON")
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::exit_codes::NOTHING_FOUND;
 use super::patterns::System;
 use super::project::{Project, assert_has};
 use crate::common::{file, folder};
@@ -140,13 +141,16 @@ fn an_announcement_has_the_pattern_the_faults_and_the_message() {
 fn a_hunt_without_outages_claims_none() {
     let project = two_defects("no-outages", "true");
     super::rebuilds::edit(&project, "s.toml", "'crash-sites'", "'outages'");
-    assert_has(&project.expect(&["hunt", "s.toml", "--from=0", "--runs=1"], 0), &["not tested long outages"]);
+    assert_has(
+        &project.expect(&["hunt", "s.toml", "--from=0", "--runs=1"], NOTHING_FOUND),
+        &["not tested long outages"],
+    );
 }
 
 #[test]
 fn a_few_runs_try_every_short_fault_with_checks_between_them() {
     for (system, runs) in [(System::cluster("packs"), 9), (System::services("packs"), 12)] {
-        let hunted = system.project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 0);
+        let hunted = system.project.json(&format!("hunt s.toml --from=0 --runs={runs}"), NOTHING_FOUND);
         let first = &hunted["scenarios"][0]["patterns"].as_array().expect("a list")[..19];
         assert!(first.iter().all(|pattern| pattern["cost"] != 0), "{first:?}");
         assert!(first.iter().filter(|pattern| pattern["result"] == "tolerated").count() >= 14, "{first:?}");

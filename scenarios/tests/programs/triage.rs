@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use super::exit_codes::NOTHING_FOUND;
 use crate::common::file;
 use crate::programs::project::Project;
 use crate::programs::search::{SCRIPT, TWO_CRASHES, UNAIMED_KILLS, script};
@@ -90,8 +91,8 @@ fn a_property_that_only_a_branch_satisfies_gets_a_case() {
     let project = script("triage-branch", node, "");
     let keys = format!("log.sometimes.rare = 'interrupted'\n{UNAIMED_KILLS}");
     file(&project.0, "s.toml", &(SCRIPT.replace("10s", "3s") + &keys));
-    project.expect(&["hunt", "s.toml", "--from=0", "--runs=28"], 0);
-    let text = report(&project, "hunt s.toml --runs=28", "r.md", 0);
+    project.expect(&["hunt", "s.toml", "--from=0", "--runs=28"], NOTHING_FOUND);
+    let text = report(&project, "hunt s.toml --runs=28", "r.md", NOTHING_FOUND);
     let example = row(&text, "`log/rare`")[5];
     assert!(example.contains("/examples/") && trace(&project, example).contains("log: interrupted"), "{example}");
 }
