@@ -108,6 +108,8 @@ impl Runtime<Id> for Rc<Server> {
         self.io.send(to.addr(), packet);
     }
 
+    /// `foca` needs its timers in the order of their deadlines. The simulator wakes tasks in that
+    /// order; with another runtime, use one queue for all timers.
     fn submit_after(&mut self, timer: Timer<Id>, after: Duration) {
         let server = self.clone();
         self.io.spawn(async move {

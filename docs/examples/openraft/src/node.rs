@@ -169,6 +169,8 @@ impl RaftLogStorage<Types> for Host {
 impl RaftStateMachine<Types> for Host {
     type SnapshotBuilder = Self;
 
+    /// The members never change here, so they are those of the first entry. To change them, store
+    /// the membership in `apply` and `install_snapshot`, and return that.
     async fn applied_state(&mut self) -> Stored<(Option<LogId<u64>>, StoredMembership<u64, EmptyNode>)> {
         let voters = Membership::new(vec![(0..self.log.io().nodes() as u64).collect()], ());
         let applied = id(&self.log, self.log.applied());

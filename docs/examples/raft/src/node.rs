@@ -4,8 +4,12 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use protobuf::{Message as Encoded, ProtobufEnum};
-use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, ConfState, Entry, EntryType, Message, Snapshot};
-use raft::{Config, Error, GetEntriesContext, RaftState, RawNode, SnapshotStatus, StateRole, Storage, StorageError};
+use raft::eraftpb::{
+    ConfChangeSingle, ConfChangeType, ConfChangeV2, ConfState, Entry, EntryType, HardState, Message, Snapshot,
+};
+use raft::{
+    Config, Error, GetEntriesContext, RaftState, RawNode, Ready, SnapshotStatus, StateRole, Storage, StorageError,
+};
 use shaketable::NodeId;
 use shaketable::node::{Observation, Role};
 use shaketable::replicated_log::{Answer, Consensus, ReadId, Replica};
@@ -58,13 +62,17 @@ impl Storage for Log {
         size: impl Into<Option<u64>>,
         _: GetEntriesContext,
     ) -> raft::Result<Vec<Entry>> {
+        if from < self.0.first_index() {
+            return Err(Error::Store(StorageError::Compacted));
+        }
         let mut entries = self.0.entries(from, to).iter().map(|entry| read(entry)).collect();
         raft::util::limit_size(&mut entries, size.into());
         Ok(entries)
     }
 
     fn term(&self, index: u64) -> raft::Result<u64> {
-        self.0.term(index).ok_or(Error::Store(StorageError::Compacted))
+        let missing = if index > self.0.last_index() { StorageError::Unavailable } else { StorageError::Compacted };
+        self.0.term(index).ok_or(Error::Store(missing))
     }
 
     fn first_index(&self) -> raft::Result<u64> {
@@ -110,6 +118,19 @@ impl RaftNode {
         self.log.atomically(|| {
             self.log.put("members", bytes(&*self.raft.store().1.borrow()));
             store();
+        });
+    }
+
+    /// Stores one batch, so that a crash cannot keep entries without their term and commit index.
+    fn store(&self, ready: &Ready) {
+        self.log.atomically(|| {
+            if !ready.snapshot().is_empty() {
+                let meta = ready.snapshot().get_metadata();
+                self.set_members(meta.get_conf_state().clone());
+                self.store_snapshot(|| self.log.install(meta.index, meta.term, ready.snapshot().get_data()));
+            }
+            ready.entries().iter().for_each(|entry| self.log.append(entry.index, entry.term, bytes(entry)));
+            ready.hs().into_iter().for_each(|state| self.log.put("state", bytes(state)));
         });
     }
 
@@ -191,14 +212,8 @@ impl Consensus for RaftNode {
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();
             self.send(ready.take_messages());
-            if !ready.snapshot().is_empty() {
-                let meta = ready.snapshot().get_metadata();
-                self.set_members(meta.get_conf_state().clone());
-                self.store_snapshot(|| self.log.install(meta.index, meta.term, ready.snapshot().get_data()));
-            }
+            self.store(&ready);
             self.apply(ready.committed_entries());
-            ready.entries().iter().for_each(|entry| self.log.append(entry.index, entry.term, bytes(entry)));
-            ready.hs().into_iter().for_each(|state| self.log.put("state", bytes(state)));
             for read in ready.take_read_states() {
                 let id = read.request_ctx.try_into().expect("eight bytes");
                 self.log.answer_read(ReadId(u64::from_be_bytes(id)), read.index);
@@ -208,6 +223,11 @@ impl Consensus for RaftNode {
             }
             self.send(ready.take_persisted_messages());
             let mut rest = self.raft.advance(ready);
+            // The commit index decides which members a restarted node knows. The next sync is early
+            // enough, because it precedes the commit of any later change of the members.
+            if let Some(commit) = (self.usage.new_commit)(&rest) {
+                self.log.put("state", bytes(&HardState { commit, ..self.raft.raft.hard_state() }));
+            }
             self.send(rest.take_messages());
             self.apply(rest.committed_entries());
             self.raft.advance_apply();
