@@ -21,6 +21,10 @@ const MIN_PENDING_BYTES: u64 = 500_000_000;
 /// The approximate size of the sample that confirms an estimate of the pending bytes.
 const SAMPLE_BYTES: u64 = 8_000_000;
 
+/// Faults may miss this often under any limit, so that a run which is limited to its first few
+/// events still reaches them.
+const MIN_MISSES: u64 = 100_000;
+
 /// Returns the number of pending events above which the limits are first examined.
 pub(super) fn first_threshold(limits: &Limits) -> u64 {
     limits.pending.min(FIRST_ESTIMATE)
@@ -59,6 +63,21 @@ impl Core<'_> {
             self.stop_storm(&format!("{} MB of messages", bytes / 1_000_000));
         } else {
             self.pending_threshold = limits.pending.min(pending + pending / 4);
+        }
+    }
+
+    /// Counts a fault that was due without a target against the limit on events. Such a miss is no
+    /// event, because a recording omits it.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn count_miss(&mut self, planned: usize) {
+        self.report_running();
+        self.missed_faults += 1;
+        let (missed, limit) = (self.missed_faults, self.plan.limits.events);
+        if missed >= limit.max(MIN_MISSES) {
+            let (number, kind) = (planned + 1, self.plan.faults[planned].kind.name);
+            let culprit = format!("faults found no target {missed} times, most recently fault {number} (`{kind}`)");
+            self.exceed(Abort::EventLimit, format!("{limit} events"), Some(culprit));
         }
     }
 

@@ -362,3 +362,15 @@ fn the_heal_undoes_all_but_permanent_faults_and_demands_progress() {
     let run = healed(vec![wipe("n2"), wipe("n3")]);
     assert!(matches!(run.verdict, Verdict::AssumptionExceeded(_)), "{:?}", run.verdict);
 }
+
+#[test]
+fn a_fault_that_repeats_without_a_target_counts_against_the_limit_on_events() {
+    let mut plan = calm();
+    plan.limits.events = 5_000;
+    let start = Start::Every(Span::nanos(1), Span::nanos(1));
+    let pause = fault("pause", &[("node", target("not(all)"))], AT, None);
+    plan.faults = vec![PlannedFault { start, times: u32::MAX, until: Instant::nanos(200_000), ..pause }];
+    let verdict = run(&plan, 1).verdict;
+    let expected = "5000 events; faults found no target 100000 times, most recently fault 1 (`pause`)";
+    assert!(matches!(&verdict, Verdict::Inconclusive(why) if why.contains(expected)), "{verdict:?}");
+}
