@@ -73,13 +73,13 @@ impl TcpClient {
     }
 
     /// Closes the connection as `close` does: data in the send buffer is still delivered.
-    pub fn close(&mut self, now: Instant) {
-        self.connection.close(now.as_nanos(), false);
+    pub fn close(&mut self) {
+        self.connection.close(false);
     }
 
     /// Resets the connection.
-    pub(super) fn abort(&mut self, now: Instant) {
-        self.connection.close(now.as_nanos(), true);
+    pub(super) fn abort(&mut self) {
+        self.connection.close(true);
     }
 
     /// Adds the packets that are due.

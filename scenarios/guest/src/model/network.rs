@@ -182,7 +182,7 @@ impl Network {
     /// Dissolves the association of a socket. That resets a connection.
     pub(crate) fn disconnect(&mut self, shared: &Shared, now: Nanos) {
         if let Role::Stream(stream) = &mut shared.borrow_mut().role {
-            stream.connection.close(now, true);
+            stream.connection.close(true);
         }
         advance(shared, now, &mut self.outgoing);
         let socket = &mut *shared.borrow_mut();
@@ -305,7 +305,7 @@ fn advance(shared: &Shared, now: Nanos, outgoing: &mut VecDeque<Packet>) -> bool
     match &mut *shared.borrow_mut() {
         Socket { role: Role::Stream(stream), local, peer: Some(peer), options, .. } => {
             if !open {
-                stream.connection.close(now, options.linger == Some(0) || (stream.passive && !stream.reported));
+                stream.connection.close(options.linger == Some(0) || (stream.passive && !stream.reported));
             }
             let send = &mut |segment| outgoing.push_back(Packet::new(*local, *peer, Body::Tcp(segment)));
             stream.connection.transmit(now, options, send);

@@ -13,6 +13,8 @@ use super::packet::Packet;
 use super::socket::Shared;
 use super::socket::message::Outgoing;
 
+mod closing;
+
 const ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2)];
 const SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(ADDRESSES[1]), 80);
 

@@ -24,6 +24,8 @@ pub(crate) struct Options {
     pub(crate) pass_credentials: bool,
     /// The seconds of `SO_LINGER`. With 0, closing resets the connection.
     pub(crate) linger: Option<i32>,
+    /// How long a closed socket waits for its peer's FIN. Without a time, it resets the connection.
+    pub(crate) fin_timeout: Option<Nanos>,
     pub(crate) keepalive: bool,
     pub(crate) keepalive_idle: Nanos,
     pub(crate) keepalive_interval: Nanos,
@@ -77,6 +79,7 @@ impl Options {
             send_buffer: BUFFER_SIZE,
             receive_buffer: BUFFER_SIZE,
             receive_low_water: 1,
+            fin_timeout: Some(60 * SECOND),
             keepalive_idle: 7200 * SECOND,
             keepalive_interval: 75 * SECOND,
             keepalive_count: 9,

@@ -47,19 +47,19 @@ impl Probe {
             return false;
         }
         if self.is_connected() && !was_connected && !self.has_request {
-            self.client.abort(now);
+            self.client.abort();
         }
         if !self.has_ended && self.client.read(&mut self.response).is_some() {
-            self.close(now);
+            self.close();
         }
         self.response.truncate(MAX_RESPONSE);
         true
     }
 
     /// Closes the connection in the ordinary way.
-    pub fn close(&mut self, now: Instant) {
+    pub fn close(&mut self) {
         self.has_ended = true;
-        self.client.close(now);
+        self.client.close();
     }
 
     /// Adds the packets that are due.

@@ -3,13 +3,14 @@
 //! It follows RFC 9293 as far as applications can tell, with go-back-N retransmission and slow
 //! start. There is no TIME-WAIT state and no Nagle algorithm.
 
+mod closing;
 pub(super) mod info;
 mod transfer;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use self::info::Counters;
-use super::abi::{ECONNREFUSED, ECONNRESET, EHOSTUNREACH, EPIPE, ETIMEDOUT, Edges, Errno, MILLISECOND, Nanos, SECOND};
+use super::abi::{ECONNREFUSED, ECONNRESET, EHOSTUNREACH, ETIMEDOUT, Edges, Errno, MILLISECOND, Nanos, SECOND};
 use super::options::Options;
 use super::packet::{ConnectionId, Flag, Segment};
 use super::pipe::copy;
@@ -20,11 +21,8 @@ const ACK_DELAY: Nanos = 40 * MILLISECOND;
 const MIN_RTO: Nanos = 200 * MILLISECOND;
 /// Linux backs off to 120 s. A connection would then stall for longer than a run lasts.
 const MAX_RTO: Nanos = SECOND;
-const RETRANSMIT_TIMEOUT: Nanos = 924 * SECOND;
 /// Linux sends this many ARP requests, a second apart like the SYNs here: `mcast_solicit`, arp(7).
 const ARP_REQUESTS: u32 = 3;
-/// How long a closed socket waits for its peer's FIN.
-const ORPHAN_TIMEOUT: Nanos = 60 * SECOND;
 /// How long the proxy of a published port takes to notice that nothing listens behind it.
 const PROXY_DELAY: Nanos = MILLISECOND;
 
@@ -62,6 +60,10 @@ struct Sender {
 }
 
 impl Sender {
+    fn is_window_closed(&self) -> bool {
+        self.window_end <= self.acked
+    }
+
     fn unsent(&self) -> usize {
         (self.acked + self.buffer.len() as u64).saturating_sub(self.highest) as usize
     }
@@ -104,8 +106,10 @@ pub(super) struct Connection {
     receiver: Receiver,
     last_heard: Nanos,
     keepalive_probes: u32,
-    /// When the application closed its socket.
-    orphaned: Option<Nanos>,
+    /// Whether the application has closed its socket.
+    is_orphan: bool,
+    /// When an orphan stops waiting for its peer's FIN.
+    expires_at: Option<Nanos>,
     must_reset: bool,
     /// When the proxy closes a connection that it cannot forward.
     proxy_closes_at: Option<Nanos>,
@@ -135,20 +139,6 @@ impl Connection {
             self.sender.fin = Some(self.sender.fin.unwrap_or(self.sender.acked + self.sender.buffer.len() as u64));
         }
         self.edges.wake_all();
-    }
-
-    /// The application has closed its socket. Unread data makes that a reset (RFC 2525 §2.17).
-    pub(super) fn close(&mut self, now: Nanos, abort: bool) {
-        if self.orphaned.is_none() && self.state != State::Closed {
-            self.orphaned = Some(now);
-            self.must_reset = abort || self.is_connecting() || !self.receiver.buffer.is_empty();
-            self.shutdown(true, true);
-        }
-    }
-
-    /// Resets the connection, even if it has already been closed in the ordinary way.
-    pub(super) fn abort(&mut self) {
-        self.must_reset = true;
     }
 
     fn fail(&mut self, error: Errno) {
@@ -195,11 +185,7 @@ impl Connection {
         self.counters.segments_in += 1;
         match (self.state, segment.flag) {
             (State::SynSent, Flag::Reset) => return self.fail(ECONNREFUSED),
-            // The peer has all our data, and has forgotten the connection.
-            (_, Flag::Reset) if self.receiver.is_complete() && self.sender.fin == Some(self.sender.acked) => {
-                return self.state = State::Closed;
-            }
-            (_, Flag::Reset) => return self.fail(if self.receiver.is_complete() { EPIPE } else { ECONNRESET }),
+            (_, Flag::Reset) => return self.on_reset(&segment),
             (_, Flag::Syn) => return,
             (State::SynSent | State::SynReceived, _) => self.establish(segment.connection, now),
             _ => {}
@@ -217,8 +203,9 @@ impl Connection {
     fn on_ack(&mut self, segment: &Segment, now: Nanos, options: &Options) {
         let was_writable = self.is_writable(options);
         let sender = &mut self.sender;
-        if sender.window_end <= sender.acked {
-            sender.stalled_since = now; // A peer that answers window probes is alive.
+        // A peer that answers window probes is alive, but an orphan waits only for an open window.
+        if sender.is_window_closed() && (!self.is_orphan || segment.window_end > sender.acked) {
+            sender.stalled_since = now;
         }
         sender.window_end = sender.window_end.max(segment.window_end);
         let Some(newly_acked @ 1..) = segment.ack.checked_sub(sender.acked) else { return };
@@ -235,7 +222,7 @@ impl Connection {
     fn on_data(&mut self, segment: Segment, now: Nanos) {
         let receiver = &mut self.receiver;
         let (end, before) = (segment.seq + segment.data.len() as u64, (receiver.next, receiver.is_complete()));
-        self.must_reset |= self.orphaned.is_some() && end > receiver.next;
+        self.must_reset |= self.is_orphan && end > receiver.next;
         let in_order = segment.seq == receiver.next && receiver.out_of_order.is_empty();
         if segment.flag == Flag::Fin {
             receiver.fin = Some(end);
@@ -260,18 +247,14 @@ impl Connection {
 
     /// Returns when [`transmit`](Connection::transmit) has something to do without further input.
     pub(super) fn deadline(&self, options: &Options) -> Option<Nanos> {
-        let timers = [self.sender.retransmit_at, self.receiver.ack_at, self.keepalive_at(options), self.expiry()];
+        let timers = [self.sender.retransmit_at, self.receiver.ack_at, self.keepalive_at(options), self.expires_at];
         self.proxy_closes_at.or(timers.into_iter().flatten().min()).filter(|_| self.state != State::Closed)
     }
 
     fn keepalive_at(&self, options: &Options) -> Option<Nanos> {
         let idle = options.keepalive && self.state == State::Established && self.sender.retransmit_at.is_none();
         let probing = options.keepalive_interval * u64::from(self.keepalive_probes);
-        idle.then(|| self.last_heard + options.keepalive_idle + probing)
-    }
-
-    fn expiry(&self) -> Option<Nanos> {
-        self.orphaned.map(|closed| closed.max(self.last_heard) + ORPHAN_TIMEOUT)
+        (idle && !self.is_orphan).then(|| self.last_heard + options.keepalive_idle + probing)
     }
 
     /// Handles expired timers, and sends what is due.
@@ -283,9 +266,13 @@ impl Connection {
         if self.state == State::Closed || self.proxy_closes_at.is_some() {
             return;
         }
-        if self.must_reset || is_due(self.expiry()) {
+        self.start_fin_timer(now, options);
+        if self.must_reset {
             self.state = State::Closed;
             return send(self.segment(Flag::Reset, options));
+        }
+        if is_due(self.expires_at) {
+            return self.state = State::Closed;
         }
         let timed_out = is_due(self.sender.retransmit_at);
         if timed_out && !self.on_timeout(now, options) {
@@ -314,7 +301,7 @@ impl Connection {
         } else if is_due(self.receiver.ack_at) || window_opened {
             send(self.segment(Flag::Ack, options));
         }
-        if self.sender.fin.is_some_and(|fin| self.sender.acked > fin) {
+        if self.is_fin_acked() {
             if self.receiver.is_complete() {
                 self.state = State::Closed;
             }
@@ -325,7 +312,7 @@ impl Connection {
 
     /// Prepares a retransmission. Returns `false` if it is time to give up.
     fn on_timeout(&mut self, now: Nanos, options: &Options) -> bool {
-        let default = if self.is_connecting() { options.connect_timeout } else { RETRANSMIT_TIMEOUT };
+        let default = if self.is_connecting() { options.connect_timeout } else { self.stall_timeout() };
         let sender = &mut self.sender;
         (sender.next, sender.congestion_window, sender.timed) = (sender.acked, 2 * MSS, None);
         (sender.retransmit_at, sender.retries) = (None, sender.retries + 1);

@@ -72,6 +72,10 @@ int main(void) {
     int server = MUST(accept(listener, NULL, NULL));
     SHOW("inherited TCP_NODELAY", get_option(server, SOL_TCP, TCP_NODELAY));
     SHOW("value out of range", set_option(server, SOL_TCP, TCP_KEEPCNT, 0));
+    SHOW("TCP_LINGER2 of 200", set_option(server, SOL_TCP, TCP_LINGER2, 200));
+    SHOW("is capped", get_option(server, SOL_TCP, TCP_LINGER2));
+    SHOW("TCP_LINGER2 of -7", set_option(server, SOL_TCP, TCP_LINGER2, -7));
+    CHECK("is -1", get_option(server, SOL_TCP, TCP_LINGER2) == -1);
     SHOW("option of another family", set_option(server, SOL_IPV6, IPV6_V6ONLY, 1));
     CHECK("TCP_INFO", info(client).tcpi_state == TCP_ESTABLISHED && info(client).tcpi_snd_mss > 0);
     urgent_data(client, server);

@@ -70,7 +70,7 @@ impl Connection {
         let state = match self.state {
             State::SynSent | State::SynReceived => TcpState::Connecting,
             State::Closed => TcpState::Closed,
-            State::Established if self.orphaned.is_some() => TcpState::Closed,
+            State::Established if self.is_orphan => TcpState::Closed,
             State::Established if self.receiver.is_complete() => TcpState::ClosedByPeer,
             State::Established => TcpState::Open,
         };

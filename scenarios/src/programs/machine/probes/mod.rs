@@ -104,7 +104,7 @@ impl Probes {
             }
             if !port.is_pending && port.due <= now {
                 if let Some(old) = &mut port.probe {
-                    old.close(now);
+                    old.close();
                     old.transmit(now, &mut packets);
                 }
                 self.started += 1;
@@ -115,7 +115,7 @@ impl Probes {
         if self.is_exploring {
             // An open connection could block a server that handles one at a time.
             for mut probe in self.ports.extract_if(.., |port| port.is_hopeless()).filter_map(|port| port.probe) {
-                probe.close(now);
+                probe.close();
                 probe.transmit(now, &mut packets);
             }
         }

@@ -191,7 +191,7 @@ impl Driver {
         (config, hosts): (&Config, &Hosts),
         io: &mut Io<'_>,
     ) -> (Vec<Packet>, Instant) {
-        self.read_responses(now, io);
+        self.read_responses(io);
         let script = Rc::clone(&self.script);
         while self.result.is_none() {
             let Some(step) = script.steps.get(self.step) else {
@@ -214,7 +214,7 @@ impl Driver {
         (packets, self.clients.iter().filter_map(|client| client.tcp.deadline()).fold(poll, Instant::min))
     }
 
-    fn read_responses(&mut self, now: Instant, io: &mut Io<'_>) {
+    fn read_responses(&mut self, io: &mut Io<'_>) {
         for client in self.clients.iter_mut().filter(|client| client.is_open) {
             let has_ended = client.tcp.read(&mut client.received).is_some();
             let method = if self.script.requests[client.index].bytes.starts_with(b"HEAD ") { "HEAD" } else { "GET" };
@@ -227,7 +227,7 @@ impl Driver {
                     self.statuses[client.index] = content::status(response.status, &content::body(&response));
                 }
                 client.is_open = false;
-                client.tcp.close(now);
+                client.tcp.close();
                 io.actions.push(Action::Log(format!("(request {} of the pair has ended)", client.index + 1)));
             }
         }

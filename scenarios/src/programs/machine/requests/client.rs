@@ -348,7 +348,7 @@ impl Client {
 
     fn close(&mut self) {
         if let Some((mut connection, _)) = self.connection.take() {
-            connection.tcp.close(self.now);
+            connection.tcp.close();
             self.closing.push(connection.tcp);
         }
     }

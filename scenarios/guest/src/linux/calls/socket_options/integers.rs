@@ -2,7 +2,7 @@
 
 use nix::libc::{self, SOL_IP, SOL_IPV6, SOL_NETLINK, SOL_SOCKET, SOL_TCP, SOL_UDP};
 
-use self::Values::{Flag, OrDefault, Range};
+use self::Values::{Flag, OrDefault, Range, Seconds};
 use crate::model::abi::{EINVAL, ENOPROTOOPT, MILLISECOND, Result, SECOND};
 use crate::model::options::Options;
 
@@ -11,6 +11,8 @@ enum Values {
     Range(i32, i32),
     /// A range, or -1 for the default.
     OrDefault(i32, i32),
+    /// A time that is capped at this value. Zero is the default, and a negative one is none.
+    Seconds(i32),
 }
 
 /// The valid values, the default, and the effect on the model.
@@ -44,6 +46,7 @@ fn definition(level: i32, name: i32) -> Result<Definition> {
         (SOL_TCP, libc::TCP_KEEPCNT) => (Range(1, 127), 9, |o, v| o.keepalive_count = v as u32),
         (SOL_TCP, libc::TCP_USER_TIMEOUT) =>
             (NATURAL, 0, |o, v| o.user_timeout = (v > 0).then(|| v as u64 * MILLISECOND)),
+        (SOL_TCP, libc::TCP_LINGER2) => (Seconds(120), 60, |o, v| o.fin_timeout = (v > 0).then(|| v as u64 * SECOND)),
         // The wait doubles with each attempt, up to 120 s.
         (SOL_TCP, libc::TCP_SYNCNT) =>
             (Range(1, 127), 6, |o, v| o.connect_timeout = (0..=v).map(|n| SECOND * 120.min(1 << n.min(7))).sum()),
@@ -97,6 +100,8 @@ pub(super) fn set(options: &mut Options, level: i32, name: i32, value: i32) -> R
     let value = match values {
         Flag => i32::from(value != 0),
         OrDefault(..) if value == -1 => default,
+        Seconds(_) if value == 0 => default,
+        Seconds(max) => value.clamp(-1, max),
         Range(min, max) | OrDefault(min, max) => {
             Some(value).filter(|value| (min..=max).contains(value)).ok_or(EINVAL)?
         }
