@@ -40,6 +40,7 @@ pub(crate) use {
     runtime::Supervised,
     spec::execution_model::{has_measured_containers, older_version},
     spec::program::MAX_CLIENTS,
+    spec::redaction::Redaction,
     spec::start_date::StartDate,
     spec::template::{escape, is_name, unescape},
     spec::text::printable,

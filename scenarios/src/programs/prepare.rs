@@ -20,6 +20,7 @@ use super::runtime::Supervised;
 use super::spec::discovery::{Discovery, Scope};
 use super::spec::maelstrom::Options;
 use super::spec::program::Program;
+use super::spec::redaction::Redaction;
 use super::startup;
 use super::workload::{descriptor, maelstrom, model_workloads, revisions, test_commands};
 use crate::runtime::workers;
@@ -46,8 +47,14 @@ pub(crate) struct Needs {
 ///
 /// # Errors
 /// All mistakes in `[program]` and in the client's command, or why the host cannot run programs.
-pub(crate) fn prepare(root: &Raw, file: &Path, source: &str, needs: Needs) -> Result<Prepared, Vec<ParamError>> {
-    let mut draft = load(root, file, source, needs.client)?;
+pub(crate) fn prepare(
+    root: &Raw,
+    file: &Path,
+    source: &str,
+    needs: Needs,
+    redaction: Redaction,
+) -> Result<Prepared, Vec<ParamError>> {
+    let mut draft = load(root, file, source, needs.client, redaction)?;
     let discovery = Cell::new(None);
     if needs.discovery {
         draft = draft.discover(&|program, args, plan, scope| {

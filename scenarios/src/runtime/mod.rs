@@ -242,10 +242,7 @@ pub(crate) trait Runtime: Any + Sync {
         false
     }
 
-    /// Masks these secrets in the verdicts and traces of all runs.
-    fn conceal(&self, _secrets: Vec<String>) {}
-
-    /// Masks those secrets in a text.
+    /// Masks the values of the user's variables in a text.
     fn mask(&self, _: &mut String) {}
 
     /// Makes all further runs add what they read to the [`identity`](Runtime::identity).

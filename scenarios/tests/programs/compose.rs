@@ -58,7 +58,7 @@ fn a_compose_file_runs_alone_and_its_case_replays_elsewhere() {
     let case = saved_case(&project.0.join("shaketable-out")).expect("a saved case");
     file(&project.0, "compose.yaml", "changed");
     let replayed = common::shaketable(&["replay", case.to_str().expect("text")]);
-    assert_contains(&(replayed.stdout + &replayed.stderr), &["said {ip} shell"]);
+    assert_contains(&(replayed.stdout + &replayed.stderr), &["said {ip} file"]);
 }
 
 #[test]
@@ -164,9 +164,10 @@ fn files_are_read_however_they_were_saved() {
         |text| text.chars().map(|letter| letter as u8).collect(),
     ];
     for encode in encodings {
-        fs::write(project.0.join("compose.yaml"), encode(IDLE)).expect("a file");
+        let compose = format!("{IDLE}    tmpfs: /tmp/${{COMPOSE_WORD}}\n");
+        fs::write(project.0.join("compose.yaml"), encode(&compose)).expect("a file");
         fs::write(project.0.join(".env"), encode("COMPOSE_WORD=café\n")).expect("a file");
-        assert_contains(&expanded(&project), &["WORD = \"café\""]);
+        assert_contains(&expanded(&project), &["/tmp/café\""]);
     }
 }
 
@@ -180,6 +181,8 @@ fn shards_with_different_variables_do_not_merge() {
     run("1/2", "COMPOSE_WORD=a");
     run("2/2", "COMPOSE_WORD=b");
     assert_contains(&project.expect(&["merge", "shaketable-out"], 2), &["different sweeps"]);
+    fs::remove_dir_all(project.0.join("shaketable-out")).expect("a directory");
+    run("1/2", "COMPOSE_WORD=a");
     run("2/2", "COMPOSE_WORD=a\nUNUSED=1");
     project.expect(&["merge", "shaketable-out"], 0);
 }

@@ -61,12 +61,19 @@ services:
         ),
     ];
     let parts = [
-        r#"volumes = "./base/conf:/tmp/conf", env = { A = "base", B = "own", D = "file" }"#,
-        r#"volumes = "/tmp/only", env = { A = "base", B = "own", D = "file" }"#,
+        r#"volumes = "./base/conf:/tmp/conf", env = { A = "base", B = "own", D = "${@secret:D,file:base/e}" }"#,
+        r#"volumes = "/tmp/only", env = { A = "base", B = "own", D = "${@secret:D,file:base/e}" }"#,
         r#"volumes = "./db/d:/tmp/d""#,
-        r#""${@secret:DB_PASSWORD,env:.env,or:db/.env}", Y = "inner-outer""#,
+        r#""${@secret:DB_PASSWORD,env:.env,or:db/.env}", Y = "${@secret:Y,env:.env,or:db/.env,needs:X}""#,
     ];
-    assert_contains(&expanded(&project("extends", &files)), &parts);
+    let project = project("extends", &files);
+    assert_contains(&expanded(&project), &parts);
+    file(
+        &project.0,
+        "db/compose.yaml",
+        "services: {db: {command: 'sh -c \"echo $${Y%-*} $${Y#*-}; sleep 99\"', environment: [Y]}}",
+    );
+    assert_contains(&project.expect(&["inspect", "--boot", "s.toml"], 0), &["inner outer"]);
 }
 
 #[test]

@@ -38,10 +38,10 @@ fn options_select_files_services_and_variables() {
     file(&project.0, "pyproject.toml", "[project]");
     for (options, present, absent) in [
         (".", "run-as = \"5\"", "tool ="),
-        ("-f compose.yaml", "\"dot\"", "run-as"),
+        ("-f compose.yaml", "${@secret:WORD}", "run-as"),
         ("-f compose.yaml -f more.yaml", "run-as = \"6\"", "merging"),
         ("compose.yaml -f more.yaml", "run-as = \"6\"", "merging"),
-        ("--env-file e", "WORD = \"e\"", "\"dot\""),
+        ("--env-file e", "${@secret:WORD,env:e}", "${@secret:WORD}"),
         (". --profile tools", "tool =", "faults ="),
         (". --omit db", "api =", "db ="),
         (". --exempt db", "faults = []", "tool ="),
@@ -88,7 +88,7 @@ fn the_variable_compose_file_selects_the_application() {
     let files = [
         (".env", "COMPOSE_PATH_SEPARATOR=;\nCOMPOSE_FILE=deploy/a.yml;b.yml\nWORD=outer"),
         ("deploy/.env", "WORD=inner\nOTHER=inner"),
-        ("b.yml", "services: {web: {environment: [BOTH=$WORD-$OTHER-$COMPOSE_PROJECT_NAME]}}"),
+        ("b.yml", "services: {web: {environment: [WORD, OTHER], tmpfs: /$WORD-$OTHER-$COMPOSE_PROJECT_NAME}}"),
     ];
     let project = application("variable", &files);
     let image = project.0.join("root");
@@ -96,9 +96,10 @@ fn the_variable_compose_file_selects_the_application() {
     let explain = |input| expect(&project, &format!("run --explain-seed=0 {input}"), 0);
     assert_contains(&explain("compose.yaml"), &["COMPOSE_FILE selects deploy/a.yml, b.yml", "outer-inner-deploy"]);
     assert_contains(&explain("-f compose.yaml"), &["api ="]);
-    for (name, value, word) in
-        [("COMPOSE_DISABLE_ENV_FILE", "true", "none"), ("COMPOSE_ENV_FILES", "deploy/.env", "inner")]
-    {
+    for (name, value, word) in [
+        ("COMPOSE_DISABLE_ENV_FILE", "true", "none"),
+        ("COMPOSE_ENV_FILES", "deploy/.env", "${@secret:WORD,env:deploy/.env}"),
+    ] {
         let output =
             common::command(&["run", ".", "--explain-seed=0"]).current_dir(&project.0).env(name, value).output();
         assert_contains(&String::from_utf8_lossy(&output.expect("it runs").stdout), &[&format!("WORD = \"{word}\"")]);
@@ -145,11 +146,12 @@ fn cases_commands_hunts_and_shards_keep_the_options() {
     expect(&project, "run . --seeds 0..2 --shard 1/2 --duration 2s", 0);
     expect(&project, "run . --seeds 0..2 --shard 2/2 --duration 3s", 0);
     assert_contains(&expect(&project, "merge", 2), &["different sweeps"]);
+    fs::copy(&case, project.0.join("kept")).expect("a copy");
     fs::remove_dir_all(project.0.join("shaketable-out")).expect("a directory");
     expect(&project, "run . --seeds 0..2 --shard 1/2 --duration 2s", 0);
     expect(&project, "run . --seeds 0..2 --shard 2/2 --duration 2s", 0);
     assert_contains(&project.command(&["merge"]).stdout, &["compose.yaml --duration 2s"]);
 
-    fs::copy(&case, project.0.join("kept.toml")).expect("a copy");
+    fs::rename(project.0.join("kept"), project.0.join("kept.toml")).expect("a copy");
     assert_contains(&expect(&project, "list scenarios .", 0), &["kept", "compose"]);
 }

@@ -80,6 +80,7 @@ mod traffic;
 mod triage;
 mod trials;
 mod value_sizes;
+mod variables;
 mod workloads;
 
 use std::fs;

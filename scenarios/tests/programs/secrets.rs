@@ -72,7 +72,6 @@ fn run(project: &Project, line: &str, variables: &[(&str, &str)], codes: &[i32])
 fn no_output_has_a_secret() {
     let project = project("outputs");
     let found = run(&project, "run app.toml --report shaketable-out/report.md", &[], &[1]);
-    assert!(found.contains("environment files: LEVEL, REGION, USE_AUTH\n"), "{found}");
     assert!(found.contains("cannot reach db://app:***@db"), "{found}");
     run(&project, "run app.toml --explain-seed 0", &[], &[0]);
     run(&project, "run app.toml --shard 1/1", &[], &[1]);
@@ -99,11 +98,11 @@ fn a_case_needs_its_secrets() {
     };
     run(&project, &replay, &[("SIGNING", "does not override the file")], &[1]);
     run(&project, &format!("{replay} --trace deploy/app.env"), &[], &[2]);
-    refused(&[("API_TOKEN", "")], "the secret variable `API_TOKEN` has no value");
+    refused(&[("API_TOKEN", "")], "the variable `API_TOKEN` has no value");
 
     fs::remove_file(project.0.join("deploy/app.env")).expect("a file");
-    refused(&[], "the secret variable `SIGNING` has no value");
-    run(&project, &replay, &[("SIGNING", "hush-file")], &[1]);
+    refused(&[], "the variable `SIGNING` has no value");
+    run(&project, &replay, &[("SIGNING", "hush-file"), ("REGION", "north"), ("USE_AUTH", "true")], &[1]);
 
     let case = fs::read_to_string(project.0.join(CASE)).expect("a case");
     file(&project.0, CASE, &case.replace(",file:app.env", ",flie:app.env"));

@@ -1,19 +1,39 @@
-//! Decides, while a project is read, which values become references to [secrets](super::secrets).
+//! Replaces, while a project is read, the values of variables by [references](super::secrets).
 //!
 //! References are inserted where a variable is substituted. A search for the value would also
-//! match the image `postgres` for the password `postgres`, and miss a value that is quoted.
+//! match the image `postgres` for the password `postgres`, and miss a value that is quoted. The
+//! reader itself needs some values, such as image names, so it only lists their references.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::reader::Reader;
+use super::project::PROJECT_NAME;
+use super::reader::{Reader, Variables};
 use super::scope::DOTENV;
-use super::secrets::{Origin, Reference, SECRET_PREFIX, SPLIT, looks_secret};
+use super::secrets::{ASSIGNMENT, MIN_SECRET_BYTES, Origin, Reference, SECRET_PREFIX, SPLIT};
 use super::yaml::Node;
-use super::{Error, Spanned, scalars};
+use super::{Error, Project, Source, Spanned, scalars};
+
+/// These say where the project is, and a replay from another directory could not find them again.
+const PLACES: [&str; 2] = ["PWD", PROJECT_NAME];
+
+impl Project {
+    /// Removes the values from the texts of the environment files, because errors quote their lines.
+    /// Then omits the references to values that a Compose file has anyway.
+    pub(super) fn conceal(&mut self) {
+        for Source { text, .. } in self.sources.iter_mut().filter(|source| source.is_env_file) {
+            let blank = |line: &str| {
+                let (name, value) = line.split_at(line.find(['=', ':']).map_or(line.len(), |sign| sign + 1));
+                name.to_owned() + &"*".repeat(value.len())
+            };
+            *text = Vec::from_iter(text.split('\n').map(blank)).join("\n");
+        }
+        self.references.retain(|value, _| self.sources.iter().all(|source| !source.text.contains(value)));
+    }
+}
 
 impl Reader<'_> {
-    /// Calls `read`, in which references replace secrets. Other values, such as image names, must
-    /// be known to read the project.
+    /// Calls `read`, in which references replace the values of variables.
     pub(super) fn masked<T>(&mut self, read: impl FnOnce(&mut Self) -> T) -> T {
         let before = std::mem::replace(&mut self.is_masking, self.secrets.is_some());
         let result = read(self);
@@ -21,23 +41,8 @@ impl Reader<'_> {
         result
     }
 
-    pub(super) fn is_secret(&self, name: &str, value: &str) -> bool {
-        looks_secret(name, value) || (self.derived.contains(name) && !value.is_empty())
-    }
-
-    /// Makes a variable secret whatever its name, with those that are built from it.
-    pub(super) fn declare_secret(&mut self, name: String) {
-        let mut pending = vec![name];
-        while let Some(name) = pending.pop() {
-            if self.derived.insert(name.clone()) {
-                let users = self.ingredients.iter().filter(|(_, used)| used.contains(&name));
-                pending.extend(users.map(|(user, _)| user.clone()));
-            }
-        }
-    }
-
-    fn reference(&self, name: &str, file: Option<&Path>, is_raw: bool) -> Option<String> {
-        let base = &self.secrets.as_ref().filter(|_| self.is_masking)?.base;
+    fn reference(&self, name: &str, file: Option<&Path>, is_raw: bool) -> Option<Reference> {
+        let base = &self.secrets.as_ref()?.base;
         let directory = self.directory.strip_prefix(base).unwrap_or(&self.directory).to_owned();
         let file = file.map(|file| file.strip_prefix(&self.directory).unwrap_or(file).to_owned());
         let mut env_files = self.scope.env_files.clone();
@@ -46,41 +51,69 @@ impl Reader<'_> {
         if env_files == [[Path::new(DOTENV)]] {
             env_files.clear();
         }
-        Some(Reference { name: name.to_owned(), origin: Origin { directory, env_files, file, is_raw } }.to_string())
+        let is_overridden = file.is_none() && self.host.variable(name).is_some();
+        let used = || self.ingredients.get(name).filter(|_| !is_overridden).into_iter().flatten();
+        let has_value = |used: &&String| self.variable(used).is_some_and(|value| !value.is_empty());
+        let needs = used().filter(|used| *used != name && !PLACES.contains(&used.as_str())).filter(has_value);
+        let project = used().find(|used| *used == PROJECT_NAME).and_then(|name| self.variable(name));
+        let project = project.filter(|name| !name.is_empty());
+        let origin = Origin { directory, env_files, file, is_raw, project, ..Origin::default() };
+        Some(Reference { name: name.to_owned(), origin, needs: needs.cloned().collect() })
     }
 
     /// Returns the text to insert for a variable of the host or `.env`.
     pub(super) fn insertion(&self, name: &str) -> Option<String> {
         let value = self.variable(name)?;
-        let reference = self.reference(name, None, false).filter(|_| self.is_secret(name, &value));
-        Some(reference.unwrap_or_else(|| self.store(name, value)))
-    }
-
-    /// Notes that a value from outside the Compose files is inserted as it is.
-    pub(super) fn store(&self, name: &str, value: String) -> String {
-        self.stored.borrow_mut().insert((name.to_owned(), value.clone()));
-        value
-    }
-
-    /// Returns the text to insert for an entry of an environment file.
-    pub(super) fn entry(&mut self, name: &str, value: String, file: &Path, is_raw: bool) -> String {
-        let reference = self.reference(name, Some(file), is_raw);
-        let is_secret = self.is_secret(name, &value);
-        let Some((reference, secrets)) = reference.zip(self.secrets.as_mut()) else {
-            // In `.env`, a variable that contains a secret is one too.
-            let used = self.stored.take();
-            self.ingredients.entry(name.to_owned()).or_default().extend(used.iter().map(|(used, _)| used.clone()));
-            if used.iter().any(|(used, value)| self.is_secret(used, value)) {
-                self.derived.insert(name.to_owned());
+        match self.reference(name, None, false).filter(|_| !value.is_empty() && !PLACES.contains(&name)) {
+            Some(reference) if self.is_masking => return Some(reference.to_string()),
+            Some(reference) if value.len() >= MIN_SECRET_BYTES => {
+                self.references.borrow_mut().entry(value.clone()).or_insert_with(|| reference.to_string());
             }
+            _ => {}
+        }
+        Some(value)
+    }
+
+    /// Returns the same for a variable that has no default, and notes if it has no value.
+    pub(super) fn inherited(&mut self, name: &str) -> Option<String> {
+        let text = self.insertion(name);
+        self.project.unset.extend(text.as_ref().is_none_or(String::is_empty).then(|| name.to_owned()));
+        text
+    }
+
+    /// Notes that an entry of an environment file is built from the variables of the last
+    /// substitution.
+    pub(super) fn note_ingredients(&mut self, name: &Spanned) -> Result<(), Error> {
+        let direct = self.used.take();
+        let indirect = direct.iter().filter_map(|used| self.ingredients.get(used)).flatten();
+        let all: BTreeSet<String> = direct.iter().chain(indirect).cloned().collect();
+        self.count_bytes(&name.at, all.iter().map(String::len).sum())?;
+        self.ingredients.entry(name.value.clone()).or_default().extend(all);
+        Ok(())
+    }
+
+    /// Returns the text to insert for an entry of an environment file. It may be built from the
+    /// service's `own` variables, and from those of its `earlier` files.
+    pub(super) fn entry(
+        &mut self,
+        name: &str,
+        value: String,
+        (file, is_raw): (&Path, bool),
+        [own, earlier]: [&Variables; 2],
+    ) -> String {
+        let Some(mut reference) = self.reference(name, Some(file), is_raw).filter(|_| self.is_masking) else {
             return value;
         };
-        if value.starts_with(SECRET_PREFIX) && value.find('}') == Some(value.len() - 1) {
+        if value.is_empty() {
+            self.project.unset.insert(name.to_owned());
             return value;
         }
-        // The file alone gives another value if the entry uses the service's other variables.
-        let is_reproducible = is_secret && secrets.reveal(&reference).ok() == secrets.reveal(&value).ok();
-        if is_reproducible { reference } else { self.store(name, value) }
+        let used = || self.ingredients.get(name).into_iter().flatten().filter(|used| self.variable(used).is_none());
+        let among = |scope: &Variables| {
+            used().filter_map(|used| Some((used.clone(), scope.get(used)?.value.clone()))).collect()
+        };
+        (reference.origin.own, reference.origin.earlier) = (among(own), among(earlier));
+        reference.to_string()
     }
 
     /// Reads `environment`.
@@ -89,9 +122,18 @@ impl Reader<'_> {
         if assignments.iter().all(|(name, _)| !name.value.contains(SECRET_PREFIX)) {
             return Ok(assignments);
         }
-        // A name cannot be a reference.
-        let both = assignments.into_iter().zip(self.assignments(node)?);
-        Ok(both.map(|(masked, plain)| if masked.0.value.contains(SECRET_PREFIX) { plain } else { masked }).collect())
+        // A name cannot be a reference, although it comes from a variable.
+        let references = self.references.take();
+        let plain = self.assignments(node);
+        self.references.replace(references);
+        let named = |((masked, value), (name, plain)): ((Spanned, Option<Spanned>), (Spanned, Option<Spanned>))| {
+            if !masked.value.contains(SECRET_PREFIX) {
+                return (masked, value);
+            }
+            let rest = value.map(|value| format!("={}", value.value)).unwrap_or_default();
+            (name, plain.map(|plain| plain.with(format!("{ASSIGNMENT}{}{rest}", masked.value))))
+        };
+        Ok(assignments.into_iter().zip(plain?).map(named).collect())
     }
 
     /// Splits a command, as [`scalars::words`] would with the secrets in place.

@@ -39,7 +39,7 @@ pub use process::{Process, RestartPolicy};
 pub use project::read;
 pub use resources::SECRETS_DIRECTORY;
 pub use scope::{default_file, listed_files};
-pub use secrets::{SECRET_PREFIX, Secrets};
+pub use secrets::{MIN_SECRET_BYTES, SECRET_PREFIX, Secrets, referred_variables};
 
 /// The limit on the size of a Compose file or an environment file.
 pub const MAX_FILE_BYTES: usize = 1 << 20;
@@ -127,8 +127,11 @@ pub struct Project {
     pub warnings: Vec<String>,
     /// Remarks on the files that were read without being named.
     pub notes: Vec<String>,
-    /// The names and values that were inserted from the environment and from environment files.
-    pub stored: BTreeSet<(String, String)>,
+    /// The values of variables that the services have outside their commands, variables and files,
+    /// such as in an image's name, each with its reference. Short values are omitted.
+    pub references: BTreeMap<String, String>,
+    /// The variables that were used without a default, although they are unset or empty.
+    pub unset: BTreeSet<String>,
 }
 
 /// A file that was read.
@@ -136,10 +139,11 @@ pub struct Project {
 pub struct Source {
     /// The path.
     pub path: PathBuf,
-    /// The decoded text.
+    /// The decoded text. That of an environment file has asterisks instead of values.
     pub text: String,
     /// The position of the first byte. One position is left free after each file.
     pub start: usize,
+    is_env_file: bool,
 }
 
 /// A mistake in a file.

@@ -10,7 +10,7 @@ use super::service::Draft;
 use super::yaml::Node;
 use super::{Error, Host, Project, Request, Secrets, Service, Source, Spanned};
 
-const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
+pub(super) const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 /// Reads and merges Compose files. The first one gets the position `start`.
 pub fn read(request: &Request, start: usize, host: &dyn Host) -> Project {
@@ -19,7 +19,7 @@ pub fn read(request: &Request, start: usize, host: &dyn Host) -> Project {
     reader.secrets = host.secrets_base().map(|base| Secrets::new(host, base));
     reader.obeys_restart_times = request.obeys_restart_times;
     let result = reader.files(request);
-    reader.project.stored = reader.stored.take();
+    reader.project.references = reader.references.take();
     reader.report(result);
     if reader.project.errors.is_empty() && reader.project.services.is_empty() {
         reader.report(Err(Error::new(&(start..start), "the Compose file has no enabled `services`")));
@@ -28,6 +28,7 @@ pub fn read(request: &Request, start: usize, host: &dyn Host) -> Project {
     for error in errors {
         error.help = invisible_cause(sources, error.at.start).or(error.help.take());
     }
+    reader.project.conceal();
     reader.project
 }
 

@@ -32,19 +32,19 @@ pub(super) struct Reader<'a> {
     pub(super) directory: PathBuf,
     pub(super) scope: Scope,
     pub(super) project: Project,
-    /// `None` if secrets are inserted like other values.
+    /// `None` if values are inserted instead of references.
     pub(super) secrets: Option<Secrets<'a>>,
     pub(super) is_masking: bool,
     /// Whether `COMPOSE_COMPATIBILITY` selects the names of Compose 1.
     pub(super) has_legacy_names: bool,
     /// As [`super::Request::obeys_restart_times`].
     pub(super) obeys_restart_times: bool,
-    /// The variables that each variable of `.env` is built from.
+    /// The variables that each entry of an environment file is built from, directly or not.
     pub(super) ingredients: BTreeMap<String, BTreeSet<String>>,
-    /// The variables of `secrets`, and those of `.env` that contain a secret one.
-    pub(super) derived: BTreeSet<String>,
-    /// Becomes [`Project::stored`].
-    pub(super) stored: RefCell<BTreeSet<(String, String)>>,
+    /// The variables that the last substitution has looked up.
+    pub(super) used: RefCell<BTreeSet<String>>,
+    /// Becomes [`Project::references`].
+    pub(super) references: RefCell<BTreeMap<String, String>>,
     /// The position of the next file.
     next: usize,
     bytes: usize,
@@ -119,8 +119,8 @@ impl<'a> Reader<'a> {
             has_legacy_names: false,
             obeys_restart_times: false,
             ingredients: BTreeMap::new(),
-            derived: BTreeSet::new(),
-            stored: RefCell::default(),
+            used: RefCell::default(),
+            references: RefCell::default(),
         }
     }
 
@@ -194,7 +194,7 @@ impl<'a> Reader<'a> {
         if self.project.sources.iter().all(|source| source.path != file.value) {
             let start = self.next;
             self.next += text.len() + 1;
-            self.project.sources.push(Source { path: file.value.clone(), text, start });
+            self.project.sources.push(Source { path: file.value.clone(), text, start, is_env_file: false });
         }
         Ok(self.project.sources.iter().find(|source| source.path == file.value))
     }
@@ -209,9 +209,17 @@ impl<'a> Reader<'a> {
         variables: &mut Variables,
     ) -> Result<(), Error> {
         let Some(source) = self.open(file, is_required)? else { return Ok(()) };
-        for (name, value) in dotenv::parse(&source.text, source.start, is_raw)? {
-            let value = value.map(|value| self.substitute(&name.at, &value, &[outer, variables])).transpose()?;
-            let value = value.map(|value| name.with(self.entry(&name.value, value.value, &file.value, is_raw)));
+        let assignments = dotenv::parse(&source.text, source.start, is_raw);
+        self.project.sources.iter_mut().for_each(|source| source.is_env_file |= source.path == file.value);
+        let earlier = if self.is_masking { variables.clone() } else { Variables::new() };
+        self.count_bytes(&file.at, earlier.keys().map(String::len).sum())?;
+        for (name, mut value) in assignments? {
+            if let Some(text) = value.take() {
+                let text = self.substitute(&name.at, &text, &[outer, variables])?.value;
+                self.note_ingredients(&name)?;
+                value = Some(self.entry(&name.value, text, (&file.value, is_raw), [outer, &earlier]));
+            }
+            let value = value.map(|value| name.with(value));
             if value.is_none() && self.variable(&name.value).is_none() {
                 continue;
             }
@@ -227,7 +235,7 @@ impl<'a> Reader<'a> {
         name: Spanned,
         value: Option<Spanned>,
     ) -> Result<(), Error> {
-        match value.or_else(|| Some(name.with(self.insertion(&name.value)?))) {
+        match value.or_else(|| Some(name.with(self.inherited(&name.value)?))) {
             Some(value) => {
                 self.count_bytes(&name.at, value.value.len())?;
                 variables.insert(name.value, value)
@@ -246,17 +254,19 @@ impl<'a> Reader<'a> {
 
     fn substitute(&mut self, at: &Position, text: &str, scopes: &[&Variables]) -> Result<Spanned, Error> {
         self.count_bytes(at, text.len())?;
+        self.used.take();
         let lookup = |name: &str| {
-            self.insertion(name).or_else(|| {
-                let value = scopes.iter().find_map(|scope| scope.get(name))?.value.clone();
-                // While masking, the scopes have references already.
-                Some(if self.is_masking { value } else { self.store(name, value) })
-            })
+            self.used.borrow_mut().insert(name.to_owned());
+            // While masking, the scopes have references already.
+            self.insertion(name).or_else(|| Some(scopes.iter().find_map(|scope| scope.get(name))?.value.clone()))
         };
         let mut substitution = Substitution { lookup: &lookup, unset: Vec::new() };
         let value = substitution.expand(text, 0).map_err(|message| Error::new(at, message))?;
-        for name in substitution.unset {
-            self.warn_once(None, at, &format!("the variable `{name}` is not set, and defaults to an empty string"));
+        for (name, is_defined) in substitution.unset {
+            if !is_defined {
+                self.warn_once(None, at, &format!("the variable `{name}` is not set, and defaults to an empty string"));
+            }
+            self.project.unset.insert(name);
         }
         self.count_bytes(at, value.len().saturating_sub(text.len()))?;
         if value.contains('\0') {

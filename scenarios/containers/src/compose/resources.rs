@@ -53,15 +53,11 @@ pub(super) struct Naming {
 }
 
 impl Reader<'_> {
-    /// Checks the keys of the resources. The variable of a secret is secret in all its uses.
+    /// Checks the keys of the resources.
     pub(super) fn declare_resources(&mut self, sections: &Sections) -> Result<(), Error> {
         for (section, keys) in [("volumes", &VOLUME), ("secrets", &FILE), ("configs", &FILE)] {
-            for Layer { node, scope } in sections.get(section).iter().flat_map(|definition| &definition.layers) {
+            for Layer { node, .. } in sections.get(section).iter().flat_map(|definition| &definition.layers) {
                 self.keys(node, keys)?;
-                if let Some(variable) = get(node, "environment").filter(|_| section == "secrets") {
-                    let name = self.within(scope, |reader| reader.text(variable))?;
-                    self.declare_secret(name.value);
-                }
             }
         }
         Ok(())
@@ -143,7 +139,7 @@ impl Reader<'_> {
             }
             "environment" => {
                 let name = self.text(node)?.value;
-                let Some(value) = self.masked(|reader| reader.insertion(&name)) else {
+                let Some(value) = self.masked(|reader| reader.inherited(&name)) else {
                     self.warn(&node.at, &format!("{subject} is not mounted, because the variable `{name}` is not set"));
                     return Ok(None);
                 };

@@ -81,14 +81,14 @@ impl Reader<'_> {
 
     /// Adds the variables of environment files, unless the scope has them.
     pub(super) fn add_defaults(&mut self, at: &Position, files: Vec<PathBuf>, is_required: bool) -> Result<(), Error> {
-        // `entry` uses this set to find the variables that are built from secrets.
-        let stored = self.stored.take();
+        // A service gets these values only through the variables that are built from them.
+        let references = self.references.take();
         let mut defaults = Variables::new();
         for file in &files {
             let file = Spanned { at: at.clone(), value: self.directory.join(file) };
             self.env_file(&file, is_required, false, &Variables::new(), &mut defaults)?;
         }
-        self.stored.replace(stored);
+        self.references.replace(references);
         self.count_bytes(at, self.scope.defaults.values().map(|value| value.value.len()).sum())?;
         defaults.extend((*self.scope.defaults).clone());
         self.scope.defaults = Rc::new(defaults);

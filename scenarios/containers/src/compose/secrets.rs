@@ -1,10 +1,13 @@
-//! Keeps secrets out of the services. A reference such as `${@secret:NAME}` takes the place of the
-//! value, and [`Secrets`] finds the value again. No shell accepts this syntax, so no script has it.
+//! References to the values of the environment and of environment files, all of which count as
+//! secrets. `${@secret:NAME}` takes the place of a value, and [`Secrets`] finds the value again. No
+//! shell accepts this syntax, so no script has it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
+use super::project::PROJECT_NAME;
 use super::reader::{MAX_TOTAL_BYTES, Reader, Variables};
 use super::scope::DOTENV;
 use super::{Error, Host, Spanned, scalars};
@@ -15,25 +18,14 @@ pub const SECRET_PREFIX: &str = "${@secret:";
 /// The first word of a command whose second word is a line to split after the substitution.
 pub(super) const SPLIT: &str = "${@split}";
 
-/// These mark a secret anywhere in a name.
-const PARTS: &str = "CREDENTIAL PASSPHRASE PASSWD PASSWORD PRIVATE SECRET SIGNING TOKEN WEBHOOK";
+/// Begins a text of the form `NAME=VALUE`, of which only the value remains after the substitution.
+pub(super) const ASSIGNMENT: &str = "${@value}";
 
-/// These are parts of harmless words too, as in `KEYSPACE`, so they must end a word.
-const ENDINGS: &str = "AUTH AUTHORIZATION COOKIE CREDS DSN JWT KEY KEYS PASS PEPPER SALT _PAT _PW _PWD";
+/// A shorter value, such as a port, would match other texts by accident.
+pub const MIN_SECRET_BYTES: usize = 6;
 
-/// These are settings whatever their name, and a case must keep its settings.
-const SWITCHES: [&str; 9] = ["", "0", "1", "false", "true", "no", "yes", "off", "on"];
-
-pub(super) fn looks_secret(name: &str, value: &str) -> bool {
-    let words = name.to_uppercase().replace(|letter: char| !letter.is_alphabetic(), "_") + "_";
-    let value = value.to_lowercase();
-    let has_password = |url: &str| url.split_once('@').is_some_and(|(user, _)| user.contains(':'));
-    let is_secret_name = PARTS.split(' ').any(|part| words.contains(part))
-        || ENDINGS.split(' ').any(|ending| words.contains(&format!("{ending}_")));
-    let is_secret_value = value.split("://").skip(1).any(has_password)
-        || ["private key-----", "password=", "secret=", "token="].iter().any(|part| value.contains(part));
-    (is_secret_name || is_secret_value) && !SWITCHES.contains(&&*value)
-}
+/// The limit on references within references. Each environment file of a service adds one level.
+const MAX_DEPTH: usize = 32;
 
 /// Where the value of a variable is defined.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,12 +37,20 @@ pub(super) struct Origin {
     /// The `env_file`, relative to that directory.
     pub(super) file: Option<PathBuf>,
     pub(super) is_raw: bool,
+    /// The name of the project, if the value is built from it.
+    pub(super) project: Option<String>,
+    /// The variables of the service's `environment` that the value is built from.
+    pub(super) own: BTreeMap<String, String>,
+    /// Likewise, those of its earlier files.
+    pub(super) earlier: BTreeMap<String, String>,
 }
 
 /// Written as `${@secret:NAME,dir:deploy,file:app.env,raw}`. Only the name is required.
 pub(super) struct Reference {
     pub(super) name: String,
     pub(super) origin: Origin,
+    /// The variables of the environment and of `.env` that the value is built from.
+    pub(super) needs: BTreeSet<String>,
 }
 
 /// Percent-encodes the bytes that have a meaning in a reference or a command.
@@ -73,7 +73,7 @@ fn decode(text: &str) -> Option<String> {
 
 impl fmt::Display for Reference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Origin { directory, env_files, file, is_raw } = &self.origin;
+        let Origin { directory, env_files, file, is_raw, project, own, earlier } = &self.origin;
         encode(f, SECRET_PREFIX, &self.name)?;
         if !directory.as_os_str().is_empty() {
             encode(f, ",dir:", &directory.to_string_lossy())?;
@@ -86,6 +86,11 @@ impl fmt::Display for Reference {
         if let Some(file) = file {
             encode(f, ",file:", &file.to_string_lossy())?;
         }
+        self.needs.iter().try_for_each(|name| encode(f, ",needs:", name))?;
+        project.iter().try_for_each(|name| encode(f, ",project:", name))?;
+        for (field, variables) in [(",own:", own), (",earlier:", earlier)] {
+            variables.iter().try_for_each(|(name, text)| encode(f, field, &format!("{name}={text}")))?;
+        }
         f.write_str(if *is_raw { ",raw}" } else { "}" })
     }
 }
@@ -96,7 +101,8 @@ impl Reference {
         let (inner, rest) = text.split_once('}')?;
         let mut fields = inner.split(',');
         let name = decode(fields.next()?)?;
-        let mut origin = Origin::default();
+        let (mut origin, mut needs) = (Origin::default(), BTreeSet::new());
+        let assignment = |text| decode(text)?.split_once('=').map(|(name, text)| (name.to_owned(), text.to_owned()));
         for field in fields {
             match field.split_once(':') {
                 Some(("dir", path)) => origin.directory = decode(path)?.into(),
@@ -105,12 +111,32 @@ impl Reference {
                 }
                 Some(("env" | "or", path)) => origin.env_files.push(vec![decode(path)?.into()]),
                 Some(("file", path)) => origin.file = Some(decode(path)?.into()),
+                Some(("needs", name)) => _ = needs.insert(decode(name)?),
+                Some(("project", name)) => origin.project = Some(decode(name)?),
+                Some(("own", text)) => origin.own.extend([assignment(text)?]),
+                Some(("earlier", text)) => origin.earlier.extend([assignment(text)?]),
                 None if field == "raw" => origin.is_raw = true,
                 _ => return None,
             }
         }
-        Some((Reference { name, origin }, rest))
+        Some((Reference { name, origin, needs }, rest))
     }
+}
+
+/// Returns the variables that the references in a text need.
+pub fn referred_variables(text: &str) -> BTreeSet<String> {
+    let references = text.split(SECRET_PREFIX).skip(1).filter_map(Reference::parse);
+    references.flat_map(|(Reference { name, needs, .. }, _)| needs.into_iter().chain([name])).collect()
+}
+
+/// The variables of an origin.
+struct Definitions {
+    /// Those of its `env_file`, or else of `.env`.
+    variables: Variables,
+    /// Those of `.env`.
+    defaults: Rc<Variables>,
+    /// As [`super::Project::unset`].
+    unset: BTreeSet<String>,
 }
 
 /// Replaces references by the values that the host has now.
@@ -118,9 +144,11 @@ pub struct Secrets<'a> {
     host: &'a dyn Host,
     /// The directory of the scenario.
     pub(super) base: PathBuf,
-    files: BTreeMap<Origin, Variables>,
+    files: BTreeMap<Origin, Definitions>,
     bytes: usize,
-    /// The values that have been substituted.
+    depth: usize,
+    /// The values that have been substituted, those that they are built from, and the words of which
+    /// they have become a part.
     pub values: BTreeSet<String>,
     /// The files that have been read.
     pub paths: Vec<PathBuf>,
@@ -134,6 +162,7 @@ impl<'a> Secrets<'a> {
             base: base.to_owned(),
             files: BTreeMap::new(),
             bytes: 0,
+            depth: 0,
             values: BTreeSet::new(),
             paths: Vec::new(),
         }
@@ -143,21 +172,37 @@ impl<'a> Secrets<'a> {
     ///
     /// # Errors
     /// If one is invalid or has no value. The error has no position.
-    pub fn reveal(&mut self, mut rest: &str) -> Result<String, Error> {
-        let mut text = String::new();
+    pub fn reveal(&mut self, written: &str) -> Result<String, Error> {
+        let assignment = written.strip_prefix(ASSIGNMENT);
+        let (mut text, mut rest, mut places) = (String::new(), assignment.unwrap_or(written), Vec::new());
         while let Some((before, after)) = rest.split_once(SECRET_PREFIX) {
             let invalid = || error("invalid reference to a secret").help("write `${@secret:NAME}`");
             let (reference, tail) = Reference::parse(after).ok_or_else(invalid)?;
             let value = self.value(&reference)?;
-            self.bytes += value.len();
-            if self.bytes > MAX_TOTAL_BYTES {
-                return Err(error(format!("the secrets expand to more than {} MiB", MAX_TOTAL_BYTES >> 20)));
-            }
+            self.count_bytes(value.len())?;
             text.extend([before, &value]);
+            places.extend((value.len() >= MIN_SECRET_BYTES).then(|| text.len() - value.len()..text.len()));
             self.values.insert(value);
             rest = tail;
         }
-        Ok(text + rest)
+        text += rest;
+        // A password that is a plain word is masked only as a whole word, which it is not in `-pWORD`.
+        let is_in_word = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+        for place in places.into_iter().filter(|place| text[place.clone()].chars().all(is_in_word)) {
+            let start = text[..place.start].trim_end_matches(is_in_word).len();
+            let end = text.len() - text[place.end..].trim_start_matches(is_in_word).len();
+            self.count_bytes(end - start)?;
+            self.values.insert(text[start..end].to_owned());
+        }
+        Ok(assignment.and(text.split_once('=')).map_or(&*text, |(_, value)| value).to_owned())
+    }
+
+    fn count_bytes(&mut self, bytes: usize) -> Result<(), Error> {
+        self.bytes += bytes;
+        if self.bytes > MAX_TOTAL_BYTES {
+            return Err(error(format!("the variables expand to more than {} MiB", MAX_TOTAL_BYTES >> 20)));
+        }
+        Ok(())
     }
 
     /// Substitutes the references in the words of a command.
@@ -174,43 +219,70 @@ impl<'a> Secrets<'a> {
         }
     }
 
-    fn value(&mut self, Reference { name, origin }: &Reference) -> Result<String, Error> {
+    fn value(&mut self, Reference { name, origin, needs }: &Reference) -> Result<String, Error> {
         let file = origin.file.as_ref().or(origin.env_files.iter().flatten().last());
         let path = self.base.join(&origin.directory).join(file.map_or(Path::new(DOTENV), PathBuf::as_path));
         if !self.files.contains_key(origin) {
+            let given = (self.reveal_variables(&origin.own)?, self.reveal_variables(&origin.earlier)?);
             let unreadable =
                 |cause: Error| error(format!("cannot read `{name}` from {}: {}", path.display(), cause.message));
-            let variables = self.read(origin).map_err(unreadable)?;
-            self.files.insert(origin.clone(), variables);
+            let definitions = self.read(origin, given).map_err(unreadable)?;
+            self.files.insert(origin.clone(), definitions);
         }
-        let in_file = self.files[origin].get(name).map(|value| value.value.clone());
+        let Definitions { variables, defaults, unset } = &self.files[origin];
         let in_environment = self.host.variable(name);
         // As in Compose, the environment overrides `.env`, but not an `env_file`.
-        let value = if origin.file.is_some() { in_file.or(in_environment) } else { in_environment.or(in_file) };
+        let in_file = variables.get(name).filter(|_| origin.file.is_some() || in_environment.is_none());
+        for needed in needs.iter().filter(|_| in_file.is_some()) {
+            if unset.contains(needed) {
+                return Err(missing(needed).help(format!("set it in the environment; `{name}` is built from it")));
+            }
+            self.values.extend(self.host.variable(needed).or_else(|| Some(defaults.get(needed)?.value.clone())));
+        }
+        let value = in_file.map(|value| value.value.clone()).or(in_environment);
         // CI systems pass a secret that a job may not read as an empty string.
         value.filter(|value| !value.is_empty()).ok_or_else(|| {
-            let help = format!("cases do not store secrets; set it in the environment, or in {}", path.display());
-            error(format!("the secret variable `{name}` has no value")).help(help)
+            missing(name)
+                .help(format!("cases do not store variables; set it in the environment, or in {}", path.display()))
         })
     }
 
-    fn read(&mut self, origin: &Origin) -> Result<Variables, Error> {
+    fn reveal_variables(&mut self, variables: &BTreeMap<String, String>) -> Result<Variables, Error> {
+        if self.depth == MAX_DEPTH {
+            return Err(error(format!("references are nested more than {MAX_DEPTH} levels deep")));
+        }
+        self.depth += 1;
+        let reveal =
+            |(name, text): (&String, &String)| Ok((name.clone(), Spanned { at: 0..0, value: self.reveal(text)? }));
+        let revealed = variables.iter().map(reveal).collect();
+        self.depth -= 1;
+        revealed
+    }
+
+    /// Reads the files of an origin as the project did.
+    fn read(&mut self, origin: &Origin, (own, mut variables): (Variables, Variables)) -> Result<Definitions, Error> {
         let mut reader = Reader::new(self.host, &self.base.join(&origin.directory), 0);
         let default = origin.env_files.is_empty().then(|| vec![DOTENV.into()]);
         for files in origin.env_files.iter().cloned().chain(default) {
             reader.add_defaults(&(0..0), files, false)?;
+            let project = origin.project.clone().map(|value| (PROJECT_NAME.to_owned(), Spanned { at: 0..0, value }));
+            Rc::make_mut(&mut reader.scope.defaults).extend(project);
         }
-        let mut variables = Variables::new();
         match &origin.file {
             Some(file) => {
                 let file = Spanned { at: 0..0, value: reader.directory.join(file) };
-                reader.env_file(&file, false, origin.is_raw, &Variables::new(), &mut variables)?;
+                reader.env_file(&file, false, origin.is_raw, &own, &mut variables)?;
             }
             None => variables.clone_from(&reader.scope.defaults),
         }
+        self.count_bytes(reader.project.sources.iter().map(|source| source.text.len()).sum())?;
         self.paths.extend(reader.project.sources.into_iter().map(|source| source.path));
-        Ok(variables)
+        Ok(Definitions { variables, defaults: reader.scope.defaults, unset: reader.project.unset })
     }
+}
+
+fn missing(name: &str) -> Error {
+    error(format!("the variable `{name}` has no value"))
 }
 
 fn error(message: impl Into<String>) -> Error {

@@ -149,7 +149,7 @@ impl Reader<'_> {
         for item in items(node)? {
             let path = self.path(item)?;
             let file = item.with(self.directory.join(path));
-            self.masked(|reader| reader.env_file(&file, true, false, &BTreeMap::new(), &mut labels))?;
+            self.env_file(&file, true, false, &BTreeMap::new(), &mut labels)?;
         }
         for (name, value) in labels {
             draft.labels.entry(name).or_insert(Some(value));
@@ -196,7 +196,11 @@ impl Reader<'_> {
     }
 
     fn health_test(&mut self, node: &Node) -> Result<Command, Error> {
-        let texts = self.masked(|reader| reader.texts(node))?;
+        let mut texts = self.masked(|reader| reader.texts(node))?;
+        // The first item of a list says how to read the others.
+        if let (Value::List(items), Some(kind)) = (&node.value, texts.first_mut()) {
+            *kind = self.text(&items[0])?;
+        }
         let words: Vec<&str> = texts.iter().map(|word| word.value.as_str()).collect();
         let words = match (&node.value, &words[..]) {
             (Value::Text { .. }, script) | (_, ["CMD-SHELL", script @ ..]) if !script.is_empty() => {

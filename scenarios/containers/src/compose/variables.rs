@@ -8,8 +8,8 @@ const MAX_BYTES: usize = 128 << 10;
 /// The substitution of one value.
 pub(super) struct Substitution<'a> {
     pub(super) lookup: &'a dyn Fn(&str) -> Option<String>,
-    /// The variables that had neither a value nor a default.
-    pub(super) unset: Vec<String>,
+    /// The variables that had neither a value nor a default, each with whether it is defined as empty.
+    pub(super) unset: Vec<(String, bool)>,
 }
 
 impl Substitution<'_> {
@@ -40,10 +40,9 @@ impl Substitution<'_> {
     }
 
     fn value(&mut self, name: &str) -> String {
-        (self.lookup)(name).unwrap_or_else(|| {
-            self.unset.push(name.to_owned());
-            String::new()
-        })
+        let value = (self.lookup)(name);
+        self.unset.extend(value.as_ref().is_none_or(String::is_empty).then(|| (name.to_owned(), value.is_some())));
+        value.unwrap_or_default()
     }
 
     fn braced(&mut self, inner: &str, depth: usize) -> Result<String, String> {

@@ -84,6 +84,14 @@ impl Packet {
         }
     }
 
+    /// Returns the application's data, to overwrite it in a copy of the packet.
+    pub fn payload_mut(&mut self) -> &mut [u8] {
+        match &mut self.body {
+            Body::Tcp(Segment { data, .. }) | Body::Udp(_, data) => data,
+            Body::PortUnreachable | Body::Icmp(..) => &mut [],
+        }
+    }
+
     /// Returns whether it only acknowledges data, or asks for an acknowledgment.
     pub fn is_acknowledgment(&self) -> bool {
         matches!(&self.body, Body::Tcp(Segment { flag: Flag::Ack | Flag::Probe, data, .. }) if data.is_empty())

@@ -133,7 +133,6 @@ pub(crate) fn refresh(
     if text == read_text(&case.path).unwrap_or_else(|_| case.text.clone()) {
         return Ok((judged, Renewed::Same));
     }
-    case.warn_of_stored_variables();
     let back = load(&case.path, &text, tables)
         .map_err(|wrong| format!("error: the generated case does not load:\n{}", wrong.render(false)))?;
     if (Subject { scenario: &back, side: Side::Own }).run(run.seed, None).digest != run.digest {

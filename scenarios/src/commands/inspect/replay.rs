@@ -13,6 +13,7 @@ use shaketable_sim::time::Span;
 use super::exec::{self, Finished};
 use super::files::Files;
 use super::gdb::Debugger;
+use super::startup::programs;
 use super::{Inspect, report};
 use crate::execution::run_once::Subject;
 use crate::output::terminal::{tell, unless_closed};
@@ -126,7 +127,8 @@ fn repeat(
     moment: Moment,
     quiet: bool,
 ) -> Result<(u64, Option<Finished>), String> {
-    let mut files = Files::new(args, StartDate::of(&scenario.config).unwrap_or_default())?;
+    let start = StartDate::of(&scenario.config).unwrap_or_default();
+    let mut files = Files::new(args, start, programs(scenario)?.redaction())?;
     let announce = move |place: &str| {
         if !quiet {
             tell(&format!("stopped {place} event {}, at {}\n", moment.event, moment.at));
@@ -149,7 +151,7 @@ fn repeat(
     }
 
     let mut stop = |event: &Event, files: &mut Files<'_>| {
-        files.finish(event)?;
+        files.finish(event, &scenario.config)?;
         if held_crash.is_none() {
             announce("after");
         }

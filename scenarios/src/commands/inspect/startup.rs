@@ -11,6 +11,7 @@ use shaketable_reports::Exit;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
+use super::files::remove_mounted_files;
 use super::{Inspect, cannot_write, report};
 use crate::output::own_files;
 use crate::output::streams::stdout;
@@ -34,11 +35,16 @@ pub(super) fn rehearse(args: &Inspect, scenario: &Scenario) -> Result<Exit, Stri
     report(args, &format!("{transcript}{gap}{result}: {reason}\n"), json).map(|()| exit)
 }
 
+pub(super) fn programs(scenario: &Scenario) -> Result<&'static Supervised, &'static str> {
+    (scenario.runtime as &dyn Any).downcast_ref().ok_or("the scenario does not run programs")
+}
+
 pub(super) fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool) -> Result<Exit, String> {
-    let programs: &Supervised =
-        (scenario.runtime as &dyn Any).downcast_ref().ok_or("the scenario does not run programs")?;
+    let programs = programs(scenario)?;
+    let redaction = programs.redaction();
     let (mut written, mut logs) = (Ok(()), BTreeMap::<String, String>::new());
     let mut log = |time: Span, node: &str, line: &str| {
+        let line = redaction.masked(line);
         let stamp = format!("{:3}.{:03}", time.as_nanos() / 1_000_000_000, time.as_nanos() / 1_000_000 % 1000);
         let _ = writeln!(logs.entry(node.to_owned()).or_default(), "{stamp} {line}");
         if !quiet && !args.output.is_json() && written.is_ok() {
@@ -50,6 +56,7 @@ pub(super) fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool)
     unless_closed(written).map_err(|error| format!("cannot write: {error}"))?;
     if let Some(to) = &args.export {
         own_files::mark_export(to).map_err(|error| cannot_write(to, &error))?;
+        remove_mounted_files(to, &scenario.config).map_err(|error| cannot_write(to, &error))?;
         for (node, log) in &logs {
             fs::write(to.join(format!("{node}.log")), log).map_err(|error| cannot_write(to, &error))?;
         }
@@ -64,7 +71,10 @@ pub(super) fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool)
             format!("no program exited in {time}; write a pattern `ready` in [program.log] to check readiness"),
         ),
     };
-    let calls = failures.json();
+    let (reason, mut calls) = (redaction.masked(&reason), failures.json());
+    redaction.mask_json(&mut calls);
+    let warnings = Vec::from_iter(warnings.iter().map(|warning| redaction.masked(warning)));
+    let failures = redaction.masked(&failures.to_string());
     let mut json =
         json!({ "exit": exit.code(), "result": result, "reason": reason, "logs": logs, "failed-calls": calls });
     let warned: String = warnings.iter().map(|warning| format!("warning: {warning}\n")).collect();

@@ -33,6 +33,7 @@ use super::spec::execution_model::{self, ExecutionModel, Feature};
 use super::spec::maelstrom::Options;
 use super::spec::paths::Paths;
 use super::spec::program::{Group, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
+use super::spec::redaction::Redaction;
 use super::spec::template::{expand, is_name};
 
 pub(super) use test_commands::configures_clients;
@@ -86,6 +87,7 @@ pub(super) fn load<'a>(
     file: &Path,
     source: &str,
     needs_client: bool,
+    redaction: Redaction,
 ) -> Result<Draft<'a>, Vec<ParamError>> {
     let name = root.get("protocol").unwrap_or(root);
     let missing = || vec![name.error("the table `[program]` is missing").help("write `[program]`, and its `command`")];
@@ -101,7 +103,7 @@ pub(super) fn load<'a>(
     if let Some(directory) = raw.get("directory").filter(|_| !paths.base.is_dir()) {
         return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
     }
-    let mut reader = Reader { program: settings(&args, file, paths), errors, local_placeholder: None };
+    let mut reader = Reader { program: settings(&args, file, paths, redaction), errors, local_placeholder: None };
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
     reader.check_group_names(&args, raw);
@@ -147,7 +149,7 @@ impl Draft<'_> {
 }
 
 /// Returns a program without software.
-fn settings(args: &Args, file: &Path, paths: Paths) -> Program {
+fn settings(args: &Args, file: &Path, paths: Paths, redaction: Redaction) -> Program {
     let defaults = Args::defaults(LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
     let model = ExecutionModel::of(args);
@@ -173,6 +175,7 @@ fn settings(args: &Args, file: &Path, paths: Paths) -> Program {
         ports: Vec::new(),
         lists: Vec::new(),
         paths,
+        redaction,
         mounts: Vec::new(),
         mentions_address: false,
         address_plan: Default::default(),

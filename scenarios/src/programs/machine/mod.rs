@@ -11,7 +11,7 @@
 //! - `diagnosis` and `refusals` capture the evidence of a failure, and `inputs` the files that are
 //!   read from the host.
 //! - An `observer` watches a traced run, and a `branch` continues it with a user's command.
-//!   `payloads` and `redaction` complete and mask its trace.
+//!   `payloads` completes its trace.
 //! - `snapshots` decides which machines may be restored.
 
 pub(crate) mod branch;
@@ -31,7 +31,6 @@ mod peers;
 pub(super) mod probes;
 mod properties;
 pub(super) mod races;
-pub(super) mod redaction;
 pub(super) mod refusals;
 mod requests;
 mod resumption;

@@ -14,7 +14,7 @@ use shaketable_guest::Packet;
 use shaketable_reports::traffic::{dotted, omit_payload, write_payload};
 use shaketable_sim::trace::json;
 
-use super::redaction::Redaction;
+use crate::programs::spec::redaction::Redaction;
 
 /// The packets since the last line of the trace.
 #[derive(Default)]
@@ -72,14 +72,14 @@ pub(super) fn note_discarded(to: impl FnOnce() -> String, kind: &'static str, pa
 }
 
 /// Completes the packets of a line, and masks the scenario's secrets or omits the payloads.
-pub(in crate::programs) fn complete<'a>(line: &'a str, redaction: Option<&Redaction>) -> Cow<'a, str> {
+pub(in crate::programs) fn complete<'a>(line: &'a str, redaction: &Redaction) -> Cow<'a, str> {
     let Capture { mut written, discarded } =
         CAPTURE.with_borrow_mut(|it| it.as_mut().map(std::mem::take)).unwrap_or_default();
     if written.is_empty() && discarded.is_empty() && !(are_omitted() && line.contains("\"packet\":")) {
         return line.into();
     }
     let write = |body: &mut Value, mut payload: Vec<u8>| {
-        redaction.inspect(|redaction| redaction.mask_payload(&mut payload));
+        redaction.mask_payload(&mut payload);
         write_payload(body, &payload);
     };
     let mut restore = |message: &mut Value| {

@@ -9,7 +9,6 @@ use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::search::REVIEW;
 use crate::programs::machine::inputs::images;
-use crate::programs::machine::redaction::Redaction;
 use crate::programs::spec::program::Program;
 use crate::programs::workload::test_commands::driver;
 use crate::runtime::Driver;
@@ -19,7 +18,7 @@ use crate::runtime::Driver;
 const COMPLETED_TABLES: [&str; 2] = ["discovery", "test"];
 
 /// Equal keys must mean equal executions. The reverse only saves time.
-pub(super) fn of(program: &Program, redaction: Option<&Redaction>, setting: &Setting<'_>) -> String {
+pub(super) fn of(program: &Program, setting: &Setting<'_>) -> String {
     let Setting { plan, args, bug: _, seed, workload, script, check_level: _ } = *setting;
     let mut args = sorted(args);
     for name in COMPLETED_TABLES {
@@ -41,7 +40,8 @@ pub(super) fn of(program: &Program, redaction: Option<&Redaction>, setting: &Set
 
     // What the loader has resolved on the host, and the values that `args` only refers to.
     let layers: Vec<&str> = program.layers.iter().map(|(_, copy)| copy.digest.as_str()).collect();
-    let host = (&program.paths.base, &program.paths.searched, &program.mounts, images(program), layers, redaction);
+    let host =
+        (&program.paths.base, &program.paths.searched, &program.mounts, images(program), layers, &program.redaction);
     format!("{:?}", (seed, workload.name, args, plan, faults, script, host))
 }
 

@@ -28,10 +28,10 @@ use super::explain::{cause, controls, evidence, provenance, remarks, requests, t
 use super::keys::SYNC_STARTUP;
 use super::keys::search::{RACE_SCRIPT, TEMPLATE_ERROR};
 use super::machine::inputs::{self, Tracker};
-use super::machine::redaction::Redaction;
 use super::machine::{observer, payloads, refusals, snapshots};
 use super::spec::execution_model::Feature;
 use super::spec::program::Program;
+use super::spec::redaction::Redaction;
 use super::spec::test_commands::selection;
 use super::startup::boot::{Booted, boot};
 use super::startup::rehearsal::{Problem, rehearse};
@@ -54,7 +54,6 @@ pub(crate) struct Supervised {
     /// The plan of its discovery, if runs can share that start-up.
     discovery: Option<Plan>,
     inputs: Arc<Tracker>,
-    redaction: OnceLock<Redaction>,
     /// The result of the rehearsal of the operation templates, once it has one.
     template_error: Mutex<Option<Option<String>>>,
     value_sizes: OnceLock<ValueSizes>,
@@ -63,8 +62,12 @@ pub(crate) struct Supervised {
 impl Supervised {
     pub(super) fn new(program: Arc<Program>, discovery: Option<Plan>) -> Supervised {
         let inputs = Tracker::new(Arc::clone(&program));
-        let (redaction, template_error, value_sizes) = Default::default();
-        Supervised { program, discovery, inputs, redaction, template_error, value_sizes }
+        let (template_error, value_sizes) = Default::default();
+        Supervised { program, discovery, inputs, template_error, value_sizes }
+    }
+
+    pub(crate) fn redaction(&self) -> &Redaction {
+        &self.program.redaction
     }
 
     /// Runs the start-up alone. See [`boot`].
@@ -83,11 +86,9 @@ impl Supervised {
         let mut transcript = String::new();
         let mut result =
             rehearse(&self.program, setting, self.discovery.as_ref(), &mut |line| transcript.extend([line, "\n"]));
-        if let Some(redaction) = self.redaction.get() {
-            redaction.mask(&mut transcript);
-            if let Err(Problem::Template(why) | Problem::Cluster(why)) = &mut result {
-                redaction.mask(why);
-            }
+        self.mask(&mut transcript);
+        if let Err(Problem::Template(why) | Problem::Cluster(why)) = &mut result {
+            self.mask(why);
         }
         Some((transcript, result))
     }
@@ -118,10 +119,7 @@ impl Supervised {
     /// Masks the secrets in a result, and derives the cause of its violation.
     fn conclude_cause(&self, outcome: &mut Outcome<AnyService>, needed_fault: Option<&str>) {
         let Outcome { run, diagnosis } = outcome;
-        if let Some(redaction) = self.redaction.get() {
-            redaction.mask_verdict(&mut run.verdict);
-            diagnosis.symptom.iter_mut().for_each(|symptom| redaction.mask_symptom(symptom));
-        }
+        self.redaction().mask_results(run, diagnosis);
         let symptom = diagnosis.symptom.as_ref().filter(|_| matches!(run.verdict, Verdict::Violation(_)));
         // The control of a suite has named the cause already.
         diagnosis.cause = match (
@@ -168,8 +166,8 @@ impl Runtime for Supervised {
         let run = || match trace {
             Some(sink) => {
                 let mut named = |line: &str| {
-                    let line = &*payloads::complete(line, self.redaction.get());
-                    let line = self.redaction.get().map_or(line.into(), |redaction| redaction.mask_event(line));
+                    let line = &*payloads::complete(line, self.redaction());
+                    let line = self.redaction().mask_event(line);
                     sink(&trace_names::apply(protocol.node_names, &line));
                 };
                 let mut sink = |line: &str| shaketable_guest::unrestricted(&mut || named(line));
@@ -235,7 +233,7 @@ impl Runtime for Supervised {
     }
 
     fn cache_key(&self, setting: &Setting<'_>) -> Option<String> {
-        Some(cache_key::of(&self.program, self.redaction.get(), setting))
+        Some(cache_key::of(&self.program, setting))
     }
 
     fn has_changed_inputs(&self) -> bool {
@@ -356,15 +354,8 @@ impl Runtime for Supervised {
         self.program.model.has(Feature::SetupCheck) && self.program.maelstrom.is_none()
     }
 
-    fn conceal(&self, secrets: Vec<String>) {
-        self.redaction.get_or_init(|| Redaction::new(&secrets));
-        if let Some(tests) = self.program.tests.as_ref().filter(|_| self.program.has_project_as_on_host()) {
-            tests.secrets.get_or_init(|| secrets);
-        }
-    }
-
     fn mask(&self, text: &mut String) {
-        self.redaction.get().into_iter().for_each(|redaction| _ = redaction.mask(text));
+        self.redaction().mask(text);
     }
 
     fn track_inputs(&self) {
@@ -384,7 +375,7 @@ impl Runtime for Supervised {
     }
 
     fn recorded_history(&self, rerun: Rerun<'_>) -> Option<(&'static str, String)> {
-        Some((self.program.history?.model.name, observer::history(rerun)?.into_text()))
+        Some((self.program.history?.model.name, self.redaction().masked(&observer::history(rerun)?.into_text())))
     }
 
     fn statistics(&self, setting: &Setting<'_>, run: &Run<AnyService>) -> Option<Statistics> {

@@ -37,7 +37,7 @@ impl Supervised {
     pub(super) fn keep_recording(&self, setting: &Setting<'_>, diagnosis: &Diagnosis) {
         if let Some(observed) = Observed::of(diagnosis).filter(|observed| observed.recording.writers().next().is_some())
         {
-            let (key, mut all) = (cache_key::of(&self.program, self.redaction.get(), setting), recordings());
+            let (key, mut all) = (cache_key::of(&self.program, setting), recordings());
             all.retain(|entry| entry.key != key);
             all.push_front(Entry { key, inputs: Arc::clone(&self.inputs), recording: Arc::clone(&observed.recording) });
             all.truncate(CAPACITY);
@@ -63,7 +63,7 @@ impl Supervised {
     }
 
     fn recording(&self, protocol: &ProtocolType, setting: &Setting<'_>, is_observed: bool) -> Option<Arc<Recording>> {
-        let key = cache_key::of(&self.program, self.redaction.get(), setting);
+        let key = cache_key::of(&self.program, setting);
         if let Some(entry) = recordings().iter().find(|entry| entry.key == key && !entry.inputs.has_changes()) {
             return Some(Arc::clone(&entry.recording));
         }

@@ -7,6 +7,7 @@
 //! - `discovery` holds what services do without faults, such as serving a `probe_target`.
 //! - `template`, `paths` and `search_path` turn commands into those of one machine.
 //! - `execution_model` says which features a version has.
+//! - `redaction` masks the values of the user's variables in their output.
 
 pub(super) mod addresses;
 pub(super) mod consensus;
@@ -20,6 +21,7 @@ pub(super) mod paths;
 pub(super) mod probe_target;
 pub(super) mod program;
 pub(super) mod properties;
+pub(super) mod redaction;
 mod search_path;
 pub(super) mod service;
 pub(super) mod start_date;

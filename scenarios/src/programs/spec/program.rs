@@ -22,6 +22,7 @@ use super::model_check::ModelCheck;
 use super::operations::Templates;
 use super::paths::Paths;
 use super::properties::{LogProperties, LogProperty};
+use super::redaction::Redaction;
 use super::service::{Process, Service};
 use super::start_date::StartDate;
 use super::template::{CommandLine, expand};
@@ -54,6 +55,8 @@ pub(in crate::programs) fn intern(text: &str) -> &'static str {
 pub(in crate::programs) struct Program {
     /// The scenario, as commands name it.
     pub(in crate::programs) file: PathBuf,
+    /// Masks the user's variables in the output of its programs.
+    pub(in crate::programs) redaction: Redaction,
     /// The version of the execution model, which selects defaults and checks.
     pub(in crate::programs) model: ExecutionModel,
     /// `None` if the programs use sockets.

@@ -98,7 +98,10 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
         .unwrap_or(included);
     #[cfg(feature = "programs")]
     if runs_programs(&root, tables) {
-        compose::secrets::reveal(&mut root, path, &mut included);
+        let revealed = compose::secrets::reveal(&root, path);
+        included.variables.revealed = revealed.root.get(PROGRAM).filter(|_| revealed.root != root).cloned();
+        included.variables.files = revealed.files;
+        included.errors.extend(revealed.errors);
     }
     if runs_programs(&root, tables) {
         add_idle_node(&mut root);

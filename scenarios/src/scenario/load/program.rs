@@ -59,7 +59,13 @@ impl Parser<'_> {
     pub(super) fn program(&mut self, path: &Path, text: &str) -> Option<&'static ProtocolType> {
         use crate::programs::{Needs, Prepared, prepare};
         let needs = Needs { client: self.tables.needs_client, discovery: self.tables.needs_discovery };
-        let prepared = prepare(self.root, path, text, needs).map_err(|errors| self.errors.extend(errors));
+        let revealed = super::compose::secrets::reveal(self.root, path);
+        if !revealed.errors.is_empty() {
+            self.errors.extend(revealed.errors);
+            return None;
+        }
+        let prepared = prepare(&revealed.root, path, text, needs, revealed.redaction(self.root));
+        let prepared = prepared.map_err(|errors| self.errors.extend(errors));
         let Prepared { protocol, args, workload, runtime } = prepared.ok()?;
         self.runtime = runtime;
         self.program = Some((args, workload));

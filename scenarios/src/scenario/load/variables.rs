@@ -1,47 +1,34 @@
 //! The values that a scenario takes from the user's environment.
 //!
-//! Only the runtime receives secrets. The scenario's configuration, from which every kind of case
-//! is written, keeps the references to them.
+//! Only the runtime receives them. The scenario's configuration, from which every kind of case is
+//! written, keeps the references to them.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+#[cfg(feature = "programs")]
+use shaketable_containers::compose::referred_variables;
 use shaketable_sim::param::{Args, Raw, RawKind, Value};
 
-use super::tell_once;
 use crate::scenario::Scenario;
 
 #[derive(Default)]
 pub(super) struct Variables {
-    /// `[program]` with its references, if it has any.
-    pub(super) masked: Option<Raw>,
-    /// The values of those references, and the contents of mounted secrets.
-    pub(super) secrets: Vec<String>,
+    /// `[program]` with the values instead of its references, if it has any.
+    pub(super) revealed: Option<Raw>,
     /// The files that define them.
     pub(super) files: Vec<PathBuf>,
-    /// The names and values of the variables that were inserted as they are.
-    pub(super) stored: BTreeSet<(String, String)>,
+    /// The variables that the Compose files use, although they have no value.
+    pub(super) unset: Vec<String>,
 }
 
 impl Variables {
-    /// Puts the references back into a scenario that was read from `revealed`, its `[program]`.
-    pub(super) fn apply(self, scenario: &mut Scenario, revealed: Option<&Raw>) {
-        if self.secrets.is_empty() && self.stored.is_empty() {
-            return;
-        }
-        if let Some((masked, revealed)) = self.masked.as_ref().zip(revealed) {
+    /// Puts the references of `masked`, its `[program]`, back into a scenario.
+    pub(super) fn apply(self, scenario: &mut Scenario, masked: Option<&Raw>) {
+        scenario.stored_variables = self.unset;
+        if let Some((masked, revealed)) = masked.zip(self.revealed.as_ref()) {
             scenario.config = mask(&scenario.config, masked, revealed);
         }
-        let config = scenario.config.to_string();
-        // Labels and overridden keys are not stored. Quoting may change a value, but not its words.
-        let is_stored = |value: &str| {
-            !value.is_empty() && value.split(|letter: char| !letter.is_alphanumeric()).all(|word| config.contains(word))
-        };
-        let stored = self.stored.into_iter().filter(|(_, value)| is_stored(value));
-        scenario.stored_variables = stored.map(|(name, _)| name).collect();
-        scenario.stored_variables.dedup();
-        // Masking the password `postgres` beside a service of that name would only garble its log.
-        scenario.runtime.conceal(self.secrets.into_iter().filter(|secret| !config.contains(secret)).collect());
     }
 }
 
@@ -61,17 +48,38 @@ fn mask(args: &Args, masked: &Raw, revealed: &Raw) -> Args {
     )
 }
 
+#[cfg(not(feature = "programs"))]
+fn referred_variables(_: &str) -> BTreeSet<String> {
+    BTreeSet::new()
+}
+
 impl Scenario {
-    /// Names the variables whose values a case of this scenario contains.
-    pub(crate) fn warn_of_stored_variables(&self) {
-        if !self.stored_variables.is_empty() {
-            tell_once(format!(
-                "warning: the cases of {} store values from your environment or environment files: {}\n  = help: \
-                 check them before you share a case or a shard; commands and `environment` only refer to a variable \
-                 with `SECRET` in its name\n",
-                self.path.display(),
-                self.stored_variables.join(", ")
-            ));
-        }
+    pub(crate) fn warn_of_stored_variables(&self) {}
+
+    fn variables(&self) -> BTreeSet<String> {
+        referred_variables(&self.config.to_string())
+    }
+
+    pub(in crate::scenario) fn has_variables(&self) -> bool {
+        !self.variables().is_empty()
+    }
+
+    /// Checks that it still has the variables of a case that takes its settings.
+    ///
+    /// # Errors
+    /// If one has no value. Compose would use an empty string, with which the case tests something
+    /// else.
+    pub(in crate::scenario) fn check_variables_of(&self, case: &Path, text: &str) -> Result<(), String> {
+        let lost = &referred_variables(text) - &self.variables();
+        let error = |name: &String| {
+            format!(
+                "error: the variable `{}` has no value, and {} needs it\n  help: cases do not store variables; set it \
+                 in the environment or in its file, or give it a default in the Compose file\n",
+                name.escape_debug(),
+                case.display()
+            )
+        };
+        let errors = String::from_iter(self.stored_variables.iter().filter(|name| lost.contains(*name)).map(error));
+        if errors.is_empty() { Ok(()) } else { Err(errors) }
     }
 }

@@ -232,7 +232,9 @@ impl<'a> CaseFile<'a> {
             let Some((base, present)) = self.fingerprint().zip(self.settings_of(origin)) else { return false };
             let merged = stored.merge(&base, &present.with_discovery_of(stored));
             let files = self.recorded_lines("files");
-            merged.changed_in_both.is_empty()
+            // A case cannot tell whether the value of a variable has changed.
+            !origin.has_variables()
+                && merged.changed_in_both.is_empty()
                 && merged.settings.differences(&Settings::of(&self.root)).is_empty()
                 && origin.runtime.images().iter().all(|image| files.contains(&&*image.to_string()))
         };
@@ -257,6 +259,7 @@ impl<'a> CaseFile<'a> {
                 .ok_or(error)
         });
         let (origin, has_changed) = origin.map_err(with_help)?;
+        origin.check_variables_of(self.path, self.text)?;
         if has_suite && has_changed && !origin.has_suite() {
             return Err(with_help(format!("error: the case needs a test suite, and {origin_name} has none\n")));
         }
@@ -287,7 +290,6 @@ impl<'a> CaseFile<'a> {
         let recorded = case.recorded.as_mut().expect("the file has a record");
         if has_changed {
             recorded.origin.fingerprint = present.fingerprint();
-            case.stored_variables.clone_from(&origin.stored_variables);
         }
         #[cfg(feature = "programs")]
         if origin.protocol.hosted {

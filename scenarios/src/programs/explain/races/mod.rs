@@ -17,7 +17,6 @@ use shaketable_verdicts::races::{Control, Execution, Masks, Race, Status, TrialR
 use super::controls::Examination;
 use crate::programs::keys::search::RACE_CONTROL;
 use crate::programs::machine::races::{Obstacle, Phase, Trial};
-use crate::programs::machine::redaction::mask_name;
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::text::printable;
 use crate::runtime::Cancelled;
@@ -140,7 +139,7 @@ pub(super) fn judge(
         }
         Verdict::WrongState(_) | Verdict::NewError => {
             let difference = if let Verdict::WrongState(changes) = &verdict { Some(changes) } else { None };
-            let mask = &|text: &mut String| mask_name(run.program, text);
+            let mask = &|text: &mut String| run.program.redaction.mask(text);
             let story =
                 story::Story { race: &race, results: &results, trial, own, difference, statuses, masks: &masks, mask }
                     .lines();
@@ -224,7 +223,7 @@ impl Examination<'_> {
     fn give_up(&mut self, trial: &RaceTrial, Obstacle { reason, is_general }: &Obstacle) -> RaceReport {
         let subject = if *is_general { "concurrent requests".to_owned() } else { trial.pair.to_string() };
         let mut reason = printable(&format!("{subject}, because {reason}"));
-        mask_name(self.program, &mut reason);
+        self.program.redaction.mask(&mut reason);
         let remedy = match is_general {
             true => {
                 "the application's user or the superuser must be able to run `psql -h 127.0.0.1` on that machine, if need be with its `PGPASSWORD`"

@@ -9,7 +9,6 @@ use super::connections::Found;
 use super::{Active, Fate, Faults};
 use crate::programs::machine::config::Config;
 use crate::programs::machine::races::Segment;
-use crate::programs::machine::redaction::mask_name;
 use crate::programs::machine::traffic::{Messages, Route};
 use crate::runtime::requests::REQUEST_PREFIX;
 
@@ -42,8 +41,9 @@ impl Faults {
         let Found { connection, serial, is_from_server, conversation } = self.connections.find(flow)?;
         let mut messages = conversation.decode(is_from_server, sent, data, config.program.model)?;
         for (_, class) in messages.requests.iter_mut().chain(&mut messages.responses) {
-            mask_name(&config.program, &mut class.kind);
-            mask_name(&config.program, &mut class.detail);
+            // Cases store the kinds of requests.
+            config.program.redaction.mask(&mut class.kind);
+            config.program.redaction.mask(&mut class.detail);
         }
         let data = &data[data.len() - messages.length..];
         let segment =

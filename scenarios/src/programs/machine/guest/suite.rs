@@ -5,7 +5,6 @@ use shaketable_sim::time::Instant;
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};
-use crate::programs::machine::redaction::mask_name;
 
 impl Guest {
     /// Notes that a test command has started, in case it is the suite.
@@ -21,14 +20,15 @@ impl Guest {
         let mut suite = self.cluster.suite.borrow_mut();
         match output {
             Output::JobLine(job, line) if self.tests.suite() == Some(*job) => {
-                let mut line = line.clone();
-                mask_name(&self.config.program, &mut line);
+                // Cases store the names of tests.
+                let line = self.config.program.redaction.masked(line);
                 if let Some(test) = suite.on_line(&line, self.now) {
                     self.cluster.faults.borrow_mut().requests.on_test_boundary(test);
                 }
             }
             Output::JobText { job, text, starts_line } if self.tests.suite() == Some(*job) => {
-                if let Some(test) = suite.on_text(text, *starts_line, self.now) {
+                let text = self.config.program.redaction.masked(text);
+                if let Some(test) = suite.on_text(&text, *starts_line, self.now) {
                     self.cluster.faults.borrow_mut().requests.on_test_boundary(test);
                 }
             }

@@ -73,9 +73,14 @@ pub(super) fn note(config: &Config, machine: NodeId, outputs: &[Output]) {
 
 /// Returns the digest of each image.
 pub(in crate::programs) fn images(program: &Program) -> Vec<FileHash> {
-    let containers = program.groups.iter().map(|group| &group.software.container);
-    let images: BTreeMap<_, _> =
-        containers.filter_map(|container| container.reference.as_ref().zip(container.image.as_ref())).collect();
+    let mut images = BTreeMap::new();
+    for group in &program.groups {
+        let container = &group.software.container;
+        let Some((name, image)) = container.reference.as_ref().zip(container.image.as_ref()) else { continue };
+        // Masked names could be equal.
+        let is_masked = program.redaction.masked(name) != *name;
+        images.insert(if is_masked { format!("of {}", group.name) } else { name.clone() }, image);
+    }
     images
         .iter()
         .map(|(name, image)| FileHash { sha256: image.digest.clone(), path: printable(&format!("image {name}")) })

@@ -8,8 +8,6 @@
 pub(in crate::programs) mod operation;
 pub(in crate::programs) mod selection;
 
-use std::sync::OnceLock;
-
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
@@ -142,8 +140,6 @@ pub(in crate::programs) struct Tests {
     pub(in crate::programs) from_images: bool,
     /// The command that ends the start-up, on the test machine.
     pub(in crate::programs) setup: Option<CommandLine>,
-    /// The values to mask in the output of a suite, because cases store the names of its tests.
-    pub(in crate::programs) secrets: OnceLock<Vec<String>>,
 }
 
 impl Program {

@@ -84,7 +84,9 @@ impl Application {
         // An override can name another image or Compose file. The loader reports its errors.
         overrides::apply(&mut root, &selection.options.overrides(), tables);
         let included = super::expand(&mut root, selection, text).unwrap_or(included);
-        Ok(Application { base: base_directory(&root, &selection.file), root, included })
+        let base = base_directory(&root, &selection.file);
+        // The loader reports a missing variable.
+        Ok(Application { base, root: super::secrets::reveal(&root, &selection.file).root, included })
     }
 
     pub(super) fn program(&self) -> Option<&Raw> {

@@ -1,6 +1,6 @@
 //! Replaces `[program] compose` by a group for each service, before the scenario is read.
 //!
-//! Nothing later depends on the Compose files, nor on variables of the host other than `secrets`.
+//! Nothing later depends on the Compose files, and only `secrets` reads the variables of the host.
 
 pub(super) mod build;
 mod groups;
@@ -46,7 +46,7 @@ pub(super) fn scenario(
     let request = request(files.collect(), !options.files.is_empty(), options, &program);
     let host = Files { already_read: Some((path, content)), base: Some(parent(path)) };
     let project = compose::read(&request, content.len() + 1, &host);
-    apply(&mut root, program, project, (&request.files, Path::new("")), options, &mut included);
+    apply(&mut root, program, project, (&request.files, parent(path), Path::new("")), options, &mut included);
     (root, included)
 }
 
@@ -103,7 +103,7 @@ pub(super) fn expand(root: &mut Raw, Selection { file: path, options }: &Selecti
         items.iter().zip(&names).map(|(item, name)| Spanned { at: item.at.clone(), value: base.join(name) }).collect();
     let request = request(files, matches!(value.kind, RawKind::List(_)), options, &program);
     let project = compose::read(&request, content.len() + 1, &Files { already_read: None, base: Some(&base) });
-    apply(root, program, project, (&request.files, parent(names[0])), options, &mut included);
+    apply(root, program, project, (&request.files, &base, parent(names[0])), options, &mut included);
     Some(included)
 }
 
@@ -116,18 +116,18 @@ fn parent(path: &Path) -> &Path {
 }
 
 /// Sets `[program]` to `program` with the services of the project. `directory` is that of the
-/// project, as the scenario would refer to it.
+/// project, from the scenario's `base`.
 fn apply(
     root: &mut Raw,
     mut program: Raw,
     project: Project,
-    (files, directory): (&[Spanned<PathBuf>], &Path),
+    (files, base, directory): (&[Spanned<PathBuf>], &Path, &Path),
     options: &ComposeOptions,
     included: &mut Included,
 ) {
-    let Project { services, builds, pulls, sources, errors, warnings, notes, stored } = project;
+    let Project { services, builds, pulls, sources, errors, warnings, notes, references, unset } = project;
     (included.builds, included.pulls) = (builds, pulls);
-    included.variables.stored = stored;
+    included.variables.unset = unset.into_iter().collect();
     included.files = sources.into_iter().map(|source| (source.path, source.text)).collect();
     included.notes.extend(notes.iter().map(|note| format!("note: {}\n", printable(note))));
     included.notes.extend(warnings.iter().map(|warning| format!("warning: {}\n", printable(warning))));
@@ -138,8 +138,10 @@ fn apply(
     }));
     if included.errors.is_empty() {
         options::omit(&mut program, &options.omitted);
-        groups::add(&mut program, &services, directory, &mut included.errors);
-        included.notes.extend(test_service::replace(&mut program));
+        groups::add(&mut program, &services, (directory, &references), &mut included.errors);
+        included
+            .notes
+            .extend(test_service::replace(&mut program, &|program| _ = secrets::reveal_program(program, base)));
         for exemption in &options.exemptions {
             included.errors.extend(options::exempt(&mut program, &files[0].with(exemption)).err());
         }

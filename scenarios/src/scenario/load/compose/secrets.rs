@@ -1,5 +1,7 @@
-//! Substitutes the references to secrets in groups and tests, from Compose files or from a case.
+//! Substitutes the references to variables in groups and tests, from Compose files or from a case.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use shaketable_containers::compose::{self, Host, SECRET_PREFIX, SECRETS_DIRECTORY, Secrets};
@@ -7,11 +9,41 @@ use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::host::Files;
 use crate::programs::keys::{MOUNTED_FILES, PROGRAM};
-use crate::programs::{base_directory, escape, printable, unescape};
-use crate::scenario::load::implied::Included;
+use crate::programs::{Redaction, base_directory, escape, printable, unescape};
 
 /// The keys of a group whose texts are commands.
 const COMMANDS: [&str; 4] = ["command", "entrypoint", "healthcheck", "post-start"];
+
+/// The keys of `[recorded]` that are compared with the output of programs.
+const COMPARED: [&str; 4] = ["signature", "cause", "test", "senders"];
+
+/// How the texts of a key are written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    Plain,
+    Template,
+    Command,
+}
+
+impl Syntax {
+    fn of(key: &str) -> Syntax {
+        match key {
+            "env" | MOUNTED_FILES => Syntax::Template,
+            _ if COMMANDS.contains(&key) => Syntax::Command,
+            _ => Syntax::Plain,
+        }
+    }
+}
+
+/// A scenario with the values of its variables.
+pub(in crate::scenario::load) struct Revealed {
+    pub(in crate::scenario::load) root: Raw,
+    pub(in crate::scenario::load) errors: Vec<ParamError>,
+    /// The files that define the variables.
+    pub(in crate::scenario::load) files: Vec<PathBuf>,
+    /// Their values, and the contents of mounted secrets.
+    secrets: Vec<String>,
+}
 
 pub(super) fn children(raw: &mut Raw) -> Vec<(&str, &mut Raw)> {
     match &mut raw.kind {
@@ -25,30 +57,77 @@ pub(super) fn child<'a>(raw: &'a mut Raw, key: &str) -> Option<&'a mut Raw> {
     children(raw).into_iter().find(|(name, _)| *name == key).map(|(_, value)| value)
 }
 
-/// Substitutes the references in the scenario `root`, which is in `file`.
-pub(in crate::scenario::load) fn reveal(root: &mut Raw, file: &Path, included: &mut Included) {
-    let masked = root.get(PROGRAM).cloned();
-    let host = Files { already_read: None, base: None };
-    let base = base_directory(root, file);
-    let mut secrets = Secrets::new(&host, &base);
-    let Some(program) = child(root, PROGRAM) else { return };
+/// Returns the keys of the groups and of the tests, with their values.
+fn settings(program: &mut Raw) -> Vec<(&str, &mut Raw)> {
     let tables = children(program).into_iter().flat_map(|(key, value)| match key {
         "groups" => children(value),
         "test" => vec![(key, value)],
         _ => Vec::new(),
     });
-    for (key, value) in tables.flat_map(|(_, table)| children(table)) {
-        if key == "env" || key == MOUNTED_FILES || COMMANDS.contains(&key) {
-            reveal_all(value, COMMANDS.contains(&key), &mut secrets, &mut included.errors);
-        } else if key == "volumes" {
+    tables.flat_map(|(_, table)| children(table)).collect()
+}
+
+/// Replaces values by their references where the reader of Compose files has needed them itself.
+pub(super) fn insert_references(group: &mut Raw, references: &BTreeMap<String, String>) {
+    fn insert(raw: &mut Raw, references: &BTreeMap<String, String>) {
+        if let RawKind::Text(text) = &mut raw.kind {
+            let (mut masked, mut rest) = (String::new(), text.as_str());
+            while let Some((start, _, value, reference)) = (references.iter())
+                .filter_map(|(value, reference)| Some((rest.find(value)?, Reverse(value.len()), value, reference)))
+                .min()
+            {
+                masked.extend([&rest[..start], reference]);
+                rest = &rest[start + value.len()..];
+            }
+            *text = masked + rest;
+        }
+        children(raw).into_iter().for_each(|(_, child)| insert(child, references));
+    }
+    // The other keys have only words of our own, which a value may equal by accident.
+    let is_copied =
+        |key: &str| Syntax::of(key) == Syntax::Plain && !["role", "restart", "depends-on", "faults"].contains(&key);
+    children(group).into_iter().filter(|(key, _)| is_copied(key)).for_each(|(_, value)| insert(value, references));
+}
+
+/// Substitutes the references in the scenario `root`, which is in `file`.
+pub(in crate::scenario::load) fn reveal(root: &Raw, file: &Path) -> Revealed {
+    let mut revealed = root.clone();
+    let nothing = &mut Raw { at: 0..0, kind: RawKind::Table(Vec::new()) };
+    let program = child(&mut revealed, PROGRAM).unwrap_or(nothing);
+    let (secrets, files, errors) = reveal_program(program, &base_directory(root, file));
+    Revealed { root: revealed, errors, files, secrets }
+}
+
+/// Does the same in `[program]`. Returns the secrets, the files that define them, and the errors.
+pub(super) fn reveal_program(program: &mut Raw, base: &Path) -> (Vec<String>, Vec<PathBuf>, Vec<ParamError>) {
+    let host = Files { already_read: None, base: None };
+    let (mut secrets, mut mounted, mut errors) = (Secrets::new(&host, base), Vec::new(), Vec::new());
+    for (key, value) in settings(program) {
+        reveal_all(value, Syntax::of(key), &mut secrets, &mut errors);
+        if key == "volumes" {
             let files = secret_files(value).into_iter().flat_map(|source| files_at(base.join(source)));
-            let contents = files.filter_map(|file| host.read(&file).ok());
-            included.variables.secrets.extend(contents.map(|content| content.trim().to_owned()));
+            mounted.extend(files.filter_map(|file| host.read(&file).ok()));
         }
     }
-    included.variables.masked = masked.filter(|_| !secrets.values.is_empty());
-    included.variables.secrets.extend(secrets.values);
-    included.variables.files = secrets.paths;
+    (secrets.values.into_iter().chain(mounted).collect(), secrets.paths, errors)
+}
+
+impl Revealed {
+    /// Returns the texts to mask in the results of `masked`, the scenario with its references.
+    pub(in crate::scenario::load) fn redaction(&self, masked: &Raw) -> Redaction {
+        fn texts(raw: &Raw) -> Vec<&str> {
+            match &raw.kind {
+                RawKind::Text(text) => vec![text],
+                RawKind::List(items) => items.iter().flat_map(texts).collect(),
+                _ => raw.entries().iter().flat_map(|entry| texts(&entry.value)).collect(),
+            }
+        }
+        let settings = masked.entries().iter().filter(|entry| entry.key != "recorded").map(|entry| &entry.value);
+        let compared = COMPARED.iter().filter_map(|key| masked.get("recorded")?.get(key));
+        let groups = masked.get(PROGRAM).and_then(|program| program.get("groups")).map_or(&[][..], Raw::entries);
+        let stated = settings.chain(compared).flat_map(texts).chain(groups.iter().map(|group| group.key.as_str()));
+        Redaction::new(&self.secrets, &Vec::from_iter(stated).join("\n"))
+    }
 }
 
 /// Returns the entries of a directory, or else the path itself.
@@ -74,26 +153,29 @@ fn secret_files(volumes: &Raw) -> Vec<&str> {
     }
 }
 
-fn reveal_all(raw: &mut Raw, is_command: bool, secrets: &mut Secrets<'_>, errors: &mut Vec<ParamError>) {
+fn reveal_all(raw: &mut Raw, syntax: Syntax, secrets: &mut Secrets<'_>, errors: &mut Vec<ParamError>) {
     if let RawKind::Text(template) = &raw.kind
         && template.contains(SECRET_PREFIX)
     {
-        match reveal_one(raw, template, is_command, secrets) {
-            Ok(text) => raw.kind = RawKind::Text(escape(&text)),
+        match reveal_one(raw, template, syntax, secrets) {
+            Ok(text) => raw.kind = RawKind::Text(if syntax == Syntax::Plain { text } else { escape(&text) }),
             Err(error) if errors.iter().any(|known| known.message == error.message) => {}
             Err(error) => errors.push(error),
         }
     }
-    children(raw).into_iter().for_each(|(_, child)| reveal_all(child, is_command, secrets, errors));
+    children(raw).into_iter().for_each(|(_, child)| reveal_all(child, syntax, secrets, errors));
 }
 
-fn reveal_one(raw: &Raw, template: &str, is_command: bool, secrets: &mut Secrets<'_>) -> Result<String, ParamError> {
+fn reveal_one(raw: &Raw, template: &str, syntax: Syntax, secrets: &mut Secrets<'_>) -> Result<String, ParamError> {
     let placed = |error: compose::Error| ParamError {
         help: error.help.as_deref().map(printable),
         ..raw.error(printable(&error.message))
     };
+    if syntax == Syntax::Plain {
+        return secrets.reveal(template).map_err(placed);
+    }
     let text = unescape(template).ok_or_else(|| raw.error("a text cannot have both a secret and a placeholder"))?;
-    if !is_command {
+    if syntax == Syntax::Template {
         return secrets.reveal(&text).map_err(placed);
     }
     let words = shlex::split(&text).ok_or_else(|| raw.error("the command has an unclosed quote"))?;

@@ -51,8 +51,9 @@ fn is_server(name: &str, groups: &Raw, test: &Raw) -> Option<bool> {
     )
 }
 
-/// Applies [`REPLACE_SERVICE`]. Returns a note if the service does not start.
-pub(super) fn replace(program: &mut Raw) -> Option<String> {
+/// Applies [`REPLACE_SERVICE`]. Returns a note if the service does not start. `reveal`
+/// substitutes the variables, which may name it.
+pub(super) fn replace(program: &mut Raw, reveal: &dyn Fn(&mut Raw)) -> Option<String> {
     let test = child(program, "test")?;
     // The loader reports any other use of the key.
     let (RawKind::Text(name), RawKind::Flag(is_wanted)) =
@@ -61,7 +62,9 @@ pub(super) fn replace(program: &mut Raw) -> Option<String> {
         return None;
     };
     let at = take(test, REPLACE_SERVICE)?.at;
-    if !is_wanted || is_server(&name, program.get("groups")?, program.get("test")?)? {
+    let mut revealed = program.clone();
+    reveal(&mut revealed);
+    if !is_wanted || is_server(&name, revealed.get("groups")?, revealed.get("test")?)? {
         return None;
     }
     let group = child(child(program, "groups")?, &name)?;
@@ -95,7 +98,7 @@ mod tests {
         ] {
             let test = "test = { service = 'app', replace-service = true }";
             let text = format!("{test}\n[groups]\napp.image = 'app:1'\ndb.image = 'db'\n{setting}");
-            assert_eq!(replace(&mut raw::read(&text).expect("TOML")).is_some(), is_replaced, "{setting}");
+            assert_eq!(replace(&mut raw::read(&text).expect("TOML"), &|_| {}).is_some(), is_replaced, "{setting}");
         }
     }
 }

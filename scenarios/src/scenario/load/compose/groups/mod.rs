@@ -2,7 +2,7 @@
 
 mod network;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use shaketable_containers::compose::{
@@ -11,6 +11,7 @@ use shaketable_containers::compose::{
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind, suggest};
 
+use super::secrets::insert_references;
 use crate::programs::keys::MOUNTED_FILES;
 use crate::programs::{escape, is_name};
 use crate::scenario::load::implied::set_default;
@@ -81,7 +82,12 @@ pub(super) fn group_name(service: &str) -> String {
 }
 
 /// Adds the services to the groups of `program`. Its own groups override them, or follow them.
-pub(super) fn add(program: &mut Raw, services: &[Service], directory: &Path, errors: &mut Vec<ParamError>) {
+pub(super) fn add(
+    program: &mut Raw,
+    services: &[Service],
+    (directory, references): (&Path, &BTreeMap<String, String>),
+    errors: &mut Vec<ParamError>,
+) {
     let mut groups = table(&services[0].name, []);
     let mut written = take(program, "groups").unwrap_or_else(|| groups.clone());
     if !matches!(written.kind, RawKind::Table(_)) {
@@ -89,6 +95,7 @@ pub(super) fn add(program: &mut Raw, services: &[Service], directory: &Path, err
     }
     for service in services {
         let (name, mut group) = (group_name(&service.name.value), group(service, directory));
+        insert_references(&mut group, references);
         let overrides = take(&mut written, &name).unwrap_or_else(|| table(&service.name, []));
         let common_image = program.get("image").filter(|_| service.image.is_none());
         remove_replaced(&mut group, &overrides, common_image);
