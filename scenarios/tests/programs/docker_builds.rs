@@ -154,6 +154,16 @@ fn every_command_warns_of_an_old_image() {
 }
 
 #[test]
+fn a_hunt_of_an_image_that_is_older_than_its_sources_does_not_pass() {
+    let host = Host::copying_all("old-hunt");
+    host.shell("ln -sfn lax current; printf shaketable-out >.dockerignore");
+    let hunt = "hunt . --strategy=file --runs=1 --from=0";
+    host.expect(&format!("{hunt} --build"), 0);
+    host.shell("echo edited >lax");
+    assert_has(&host.expect(hunt, 3), &["reason the image `app-web` is older than lax", "inconclusive: no verdict"]);
+}
+
+#[test]
 fn the_newer_of_an_archive_and_an_engine_s_image_is_used() {
     let host = Host::copying_all("archive");
     host.shell("printf 'images\\nshaketable-out' >.dockerignore");

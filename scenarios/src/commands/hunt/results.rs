@@ -16,6 +16,8 @@ use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::input::selection::Selection;
+#[cfg(feature = "programs")]
+use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::{self, Clock, Evidence, State};
 use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
@@ -97,6 +99,16 @@ pub(super) fn grounds(
         }
     };
     scenarios.iter().zip(&state.lanes).zip(clocks).map(ground).collect()
+}
+
+/// Withdraws the verdict of a scenario whose runs have tested an earlier build than its sources.
+#[cfg(feature = "programs")]
+pub(super) fn check_images(hunted: &mut HuntedScenario, scenario: &Scenario, first: u64, tables: &Tables) {
+    let selection = Selection::of(&scenario.path);
+    let text = scenario.protocol.hosted.then(|| std::fs::read_to_string(&selection.file).ok()).flatten();
+    if let Some(why) = text.and_then(|text| crate::scenario::load::warn_of_old_images(&selection, &text, tables)) {
+        hunted.inconclusive.get_or_insert(Notice { seeds: hunted.runs, first, why });
+    }
 }
 
 /// Returns the wall time that a further run will take, if that is known.

@@ -147,6 +147,10 @@ pub(super) fn run(
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
     };
+    #[cfg(feature = "programs")]
+    for (hunted, scenario) in done.grounds.iter_mut().zip(&scenarios) {
+        super::results::check_images(hunted, scenario, store.base, &output.tables);
+    }
     let findings: Vec<_> =
         state.finds.iter().map(|find| details(find, folder, strategy, limits.waivers.file_for(find, &state))).collect();
     tell(&limits.waivers.near_misses(&state));

@@ -1,6 +1,6 @@
 //! Finds the images that an application needs, and reports those that are old or missing.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
@@ -207,13 +207,19 @@ pub(crate) fn check_images(selection: &Selection, text: &str, tables: &Tables) -
     compare(selection, text, tables, true)
 }
 
-/// Warns of the images of a scenario that are known to be old. A command keeps its images, so it
-/// checks each scenario once.
-pub(crate) fn warn_of_old_images(selection: &Selection, text: &str, tables: &Tables) {
-    static CHECKED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
-    if CHECKED.lock().unwrap_or_else(PoisonError::into_inner).insert(selection.name()) {
-        compare(selection, text, tables, false);
+/// Warns of the images of a scenario that are known to be old, and describes one that is older
+/// than its sources. A command keeps its images, so it checks each scenario once.
+pub(crate) fn warn_of_old_images(selection: &Selection, text: &str, tables: &Tables) -> Option<String> {
+    static CHECKED: Mutex<BTreeMap<PathBuf, Option<String>>> = Mutex::new(BTreeMap::new());
+    let checked = || CHECKED.lock().unwrap_or_else(PoisonError::into_inner);
+    // The comparison loads the scenario, so it must not hold the lock.
+    if let Some(outdated) = checked().get(&selection.name()) {
+        return outdated.clone();
     }
+    checked().insert(selection.name(), None);
+    let outdated = compare(selection, text, tables, false);
+    checked().insert(selection.name(), outdated.clone());
+    outdated
 }
 
 /// Adds help to the errors about missing images, unless no engine responds.
