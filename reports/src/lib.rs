@@ -82,7 +82,8 @@ pub use {
     results::shrink::{Shrunk, Size, shrunk_json},
     results::shrink_table::{ShrinkRow, ShrinkTable, shrink_table_json},
     results::summary::{
-        Example, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Split, Summary, Tested, Unmet,
+        Example, Excess, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Split, Summary, Tested,
+        UndecidedShare, Unmet,
     },
     text::blame::blamed_text,
     text::brief::brief,

@@ -26,6 +26,8 @@ fn tested(name: &str) -> Tested {
         violations: Vec::new(),
         inconclusive: None,
         exceeded: None,
+        excess: None,
+        undecided: Vec::new(),
         wavering: None,
     }
 }

@@ -41,6 +41,8 @@ fn tested(name: &str, seeds: u64) -> Tested {
         violations: Vec::new(),
         inconclusive: None,
         exceeded: None,
+        excess: None,
+        undecided: Vec::new(),
         wavering: None,
     }
 }
@@ -124,7 +126,7 @@ fn no_operation() -> Tested {
     let exceeded = Notice { seeds: 20, first: 0, why: "n1, n2 and n3 of 5 lost their disks".to_owned() };
     let tested = tested("raft/doomed", 20);
     Tested {
-        outcome: Outcome::NothingTested,
+        outcome: Outcome::AssumptionExceeded,
         exceeded: Some(exceeded),
         coverage: Coverage { completed_ops: 0, ..tested.coverage },
         ..tested

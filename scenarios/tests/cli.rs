@@ -305,19 +305,22 @@ fault    = [
 "#;
 
 #[test]
-fn a_fault_that_never_struck_is_told_with_its_reason_and_can_be_demanded() {
+fn a_fault_that_never_struck_is_told_with_its_reason_and_is_required() {
     let folder = folder("never-struck");
     let out = folder.to_str().expect("text");
-    // A fault that `max-down` prevents would fail the sweep by default.
     let waived = format!("{IDLE_FAULTS}[expect]\nevery-fault-strikes = false\n");
     let warned = shaketable(&["run", &file(&folder, "idle.toml", &waived)]);
     assert_eq!(warned.code, Some(0), "{}", warned.stderr);
     let told: Vec<&str> = warned.stdout.lines().filter(|line| line.starts_with("  fault ")).collect();
     let reasons = ["no node had the target's role", "`max-down`", "never fired", "`until`"];
     assert!(told.len() == 4 && told.iter().zip(reasons).all(|(line, reason)| line.contains(reason)), "{told:?}");
-    let path = file(&folder, "idle.toml", &format!("{IDLE_FAULTS}[expect]\nevery-fault-strikes = true\n"));
+    let path = file(&folder, "idle.toml", IDLE_FAULTS);
     let demanded = shaketable(&["run", &path, "--jobs", "100_000"]);
-    assert!(demanded.code == Some(4) && demanded.stdout.contains("every-fault-strikes 1 of 5"), "{}", demanded.stdout);
+    assert!(
+        demanded.code == Some(4) && demanded.stdout.contains("fault 1 (crash) was never injected"),
+        "{}",
+        demanded.stdout
+    );
     for shard in ["1/2", "2/2"] {
         shaketable(&["run", &path, "--shard", shard, "--out", out]);
     }

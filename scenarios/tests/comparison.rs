@@ -262,7 +262,7 @@ fn a_key_keeps_its_table_if_its_last_part_would_be_unclear() {
 
 #[test]
 fn a_note_says_that_the_heal_has_ended_a_permanent_fault() {
-    let line = "run s.toml --seed=0 --nodes=3,5 --set=heal={} \
+    let line = "run s.toml --seed=0 --nodes=3,5 --set=heal={restore-quorum=true} \
         --set=fault.1.crash={node=[n1,n2],at=1s,permanent=true,max-down=any}";
     expect(&failover("set-permanent"), &[(line, 0, "  nodes=3: in 1 run, a permanent fault left no healthy quorum")]);
 }

@@ -30,7 +30,8 @@ fn main() -> ExitCode {
         Ok(logging) => return debugging::faulty::program(logging).test(),
         Err(_) => {}
     }
-    let tests: [(&str, fn()); 12] = [
+    let tests: [(&str, fn()); 13] = [
+        ("a_wipe_exceeds_the_default_fault_model", a_wipe_exceeds_the_default_fault_model),
         ("a_run_has_metrics", a_run_has_metrics),
         ("configurations_are_compared", configurations_are_compared),
         ("a_failure_is_saved_replayed_and_made_smaller_sampled", a_failure_is_saved_replayed_and_made_smaller_sampled),
@@ -236,4 +237,23 @@ fn scenarios_are_chosen_as_tests_are() {
     // Two arguments, the first of which is a command.
     let (code, told) = as_tests(&folder, &["explain", "prints-money"]);
     assert!(code == 0 && told.contains("takes nothing from where it comes"), "{told}");
+}
+
+fn a_wipe_exceeds_the_default_fault_model() {
+    let folder = common::folder("default-model");
+    let wipe = "protocol = 'ledger'\nnodes = 1\nduration = '2s'\nseeds = '0..1'\nclients.count = 1\n\
+                fault = [{ wipe = { node = 'n1', at = '500ms', for = '10ms', max-down = 'any' } }]";
+    common::file(&folder, "wipe.toml", wipe);
+    let (code, report) = bank_says(&folder, &["run", "wipe.toml"]);
+    assert!(code == 4 && report.contains("limit on lost disks is 0"), "{report}");
+
+    // Earlier releases saved such a run without `beyond-assumptions`.
+    let case = report.split_whitespace().find(|word| word.starts_with("shaketable-out/")).expect("a case");
+    let text = fs::read_to_string(folder.join(case)).expect("the case is saved");
+    assert!(text.contains("beyond-assumptions = true"), "{text}");
+    common::file(&folder, "stored.toml", &text.replace("beyond-assumptions = true", ""));
+    for case in [case, "stored.toml"] {
+        let (code, report) = bank_says(&folder, &["regress", "run", case]);
+        assert!(code == 0 && report.contains("still fails"), "{report}");
+    }
 }

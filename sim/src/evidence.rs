@@ -37,6 +37,8 @@ pub enum EvidenceCounter {
     RequiresCompletion,
     /// Set if a fault must have an effect in some run.
     RequiresFault,
+    /// Set if each stated fault must be injected in some run.
+    RequiresEveryFault,
     /// Failing runs of programs that pass without their clock faults.
     NeedsClockFault,
     /// Runs that have had all events of their `sequence`.
@@ -62,6 +64,7 @@ impl EvidenceCounter {
             Self::NothingTested => "evidence\tnothing-tested",
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
+            Self::RequiresEveryFault => "evidence\trequires-every-fault",
             Self::NeedsClockFault => "evidence\tneeds-clock-fault",
             Self::SequenceCompleted => "evidence\tsequence-completed",
             Self::ChecksConsensus => "evidence\tchecks-consensus",
@@ -170,7 +173,7 @@ impl Remark {
     /// The kind of the gap of programs whose logs do not show that they catch up.
     pub const NO_APPLIED_INDEX: &str = "no-applied-index";
 
-    /// The kind of the gap of a bound that too few seeds have measured.
+    /// The kind of the gap of a bound that no seed has measured.
     pub const TOO_FEW_SEEDS: &str = "too-few-seeds";
 
     /// The kind of the advice on an exit that a restart policy hides. Each exit is counted.

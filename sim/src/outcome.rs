@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::availability::Waits;
+use crate::faults::PlannedFault;
 use crate::figures::Figures;
 use crate::id::NodeId;
 use crate::plan::Plan;
@@ -50,6 +51,8 @@ pub struct Diagnosis {
     /// The text that distinguishes the violation from others with its signature. It follows from
     /// the symptom and from control runs.
     pub cause: Option<String>,
+    /// The property that a fault outside the fault model has broken, if the run is excused.
+    pub excused: Option<Box<ExcusedViolation>>,
     /// The clock faults that may explain a violation of programs.
     pub clock_suspect: Option<Box<ClockSuspect>>,
     /// How often the simulator has repeated the run because a fault may exceed the fault model.
@@ -72,6 +75,15 @@ pub struct Diagnosis {
     pub remarks: Vec<crate::evidence::Remark>,
     /// After a pass: the requests and the test results of programs, in a type of their runtime.
     pub requests: Option<Arc<dyn Any + Send + Sync>>,
+}
+
+/// A violation that disappears without some faults, which exceed the fault model.
+#[derive(Clone, Debug)]
+pub struct ExcusedViolation {
+    /// The signature of the violation.
+    pub signature: String,
+    /// Those faults, as they were planned. It is empty if only the drift in `[clock]` is to blame.
+    pub faults: Vec<PlannedFault>,
 }
 
 /// An operator's command that was not carried out.

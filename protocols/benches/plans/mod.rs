@@ -47,6 +47,7 @@ pub(crate) fn plan(clients: usize, duration: Span, linearizable: bool) -> Plan {
         },
         limits: Limits::from_args(&Args::defaults(LIMITS)),
         states: false,
+        restores_quorum: true,
         fork: None,
     }
 }

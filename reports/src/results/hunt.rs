@@ -69,6 +69,8 @@ pub struct HuntedScenario {
     pub busy: Span,
     /// Runs with more faults than the protocol tolerates, with the reason for the first.
     pub exceeded: Option<Notice>,
+    /// The first of those in which a stated fault has broken a property.
+    pub excess: Option<super::summary::Excess>,
     /// Runs that ran out of some budget, with the reason for the first.
     pub inconclusive: Option<Notice>,
     /// Runs that differed when they were repeated.
@@ -227,6 +229,7 @@ impl Hunted {
             is_nondeterministic: self.grounds.iter().any(|scenario| scenario.wavering.is_some()),
             has_violation: self.prey.iter().any(|finding| !finding.expected),
             has_inconclusive_run: self.grounds.iter().any(|scenario| scenario.inconclusive.is_some()),
+            has_stated_excess: self.grounds.iter().any(|scenario| scenario.excess.is_some()),
             has_valid_run,
             // A gap comes first, because a larger budget may not close it.
             has_seeds_left: has_valid_run && !has_gap && self.has_gap(&[UNFINISHED_LIST]),
@@ -320,6 +323,9 @@ pub fn hunted_json(hunted: &Hunted) -> Value {
             "inconclusive": notice(&scenario.inconclusive),
             "nondeterministic": scenario.wavering.as_ref().map(wavering),
         });
+        if let Some(excess) = &scenario.excess {
+            json["assumption-exceeded"]["reproduce"] = excess.reproduce.as_str().into();
+        }
         add_properties_json(&mut json, &scenario.coverage);
         Evidence(&scenario.coverage).add_json(&mut json);
         json

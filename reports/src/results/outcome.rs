@@ -24,6 +24,8 @@ pub enum Outcome {
     Inconclusive,
     /// No operation completed, or a coverage goal was missed, so a pass would mean nothing.
     NothingTested,
+    /// A stated fault outside the fault model broke a property, or no seed stayed within the model.
+    AssumptionExceeded,
     /// The same seed gave two different runs.
     Nondeterministic,
     /// Interrupted before anything went wrong.
@@ -41,6 +43,7 @@ impl Outcome {
             Outcome::RightViolated => "right-protocol-violated",
             Outcome::Inconclusive => "inconclusive",
             Outcome::NothingTested => "nothing-tested",
+            Outcome::AssumptionExceeded => "assumption-exceeded",
             Outcome::Nondeterministic => "nondeterministic",
             Outcome::Unfinished => "unfinished",
         }
@@ -52,7 +55,7 @@ impl Outcome {
             Outcome::Passed | Outcome::Caught => Exit::Pass,
             Outcome::Violated | Outcome::GotAway | Outcome::RightViolated => Exit::Violation,
             Outcome::Inconclusive => Exit::Inconclusive,
-            Outcome::NothingTested => Exit::NothingTested,
+            Outcome::NothingTested | Outcome::AssumptionExceeded => Exit::NothingTested,
             Outcome::Nondeterministic => Exit::Nondeterministic,
             Outcome::Unfinished => Exit::Interrupted,
         }
@@ -80,6 +83,7 @@ impl Outcome {
             result::Outcome::Passed => Outcome::Passed,
             result::Outcome::Caught => Outcome::Caught,
             result::Outcome::NothingTested => Outcome::NothingTested,
+            result::Outcome::AssumptionExceeded => Outcome::AssumptionExceeded,
             result::Outcome::Inconclusive => Outcome::Inconclusive,
             result::Outcome::Violated => Outcome::Violated,
             result::Outcome::Nondeterministic => Outcome::Nondeterministic,
@@ -94,6 +98,7 @@ impl Outcome {
             Outcome::Passed => result::Outcome::Passed,
             Outcome::Caught => result::Outcome::Caught,
             Outcome::NothingTested => result::Outcome::NothingTested,
+            Outcome::AssumptionExceeded => result::Outcome::AssumptionExceeded,
             Outcome::Inconclusive => result::Outcome::Inconclusive,
             Outcome::Violated => result::Outcome::Violated,
             Outcome::Nondeterministic => result::Outcome::Nondeterministic,

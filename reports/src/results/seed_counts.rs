@@ -77,5 +77,11 @@ impl Tested {
             json["assumption-exceeded"]["broke"] =
                 Map::from_iter(self.excused_violations().into_iter().map(entry)).into();
         }
+        if let Some(excess) = &self.excess {
+            json["assumption-exceeded"]["reproduce"] = excess.reproduce.as_str().into();
+        }
+        if !self.undecided.is_empty() {
+            json["undecided-shares"] = serde_json::json!(self.undecided);
+        }
     }
 }

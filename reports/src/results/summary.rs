@@ -45,8 +45,32 @@ pub struct Tested {
     pub inconclusive: Option<Notice>,
     /// Runs with more faults than the protocol tolerates.
     pub exceeded: Option<Notice>,
+    /// The first of those in which a stated fault has broken a property.
+    pub excess: Option<Excess>,
+    /// The bounds on a share that the seeds neither show nor refute.
+    pub undecided: Vec<UndecidedShare>,
     /// Runs that differed when they were repeated.
     pub wavering: Option<Nondeterminism>,
+}
+
+/// A run in which a stated fault outside the fault model has broken a property.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Excess {
+    /// The seed.
+    pub seed: u64,
+    /// The fault and its consequence.
+    pub why: String,
+    /// The command that replays its case.
+    pub reproduce: String,
+}
+
+/// A bound on a share of the seeds that has no answer.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct UndecidedShare {
+    /// The bound, and why the seeds do not decide it.
+    pub reason: String,
+    /// The change that would decide it.
+    pub remedy: String,
 }
 
 /// The violation that a scenario expects.

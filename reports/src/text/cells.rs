@@ -37,6 +37,7 @@ pub(crate) fn result_lines(scenario: &Tested, is_compared: bool) -> Vec<Cell> {
         Outcome::Passed => Some(SeedOutcome::Passed),
         Outcome::Violated => Some(SeedOutcome::Violated),
         Outcome::Inconclusive => Some(SeedOutcome::Inconclusive),
+        Outcome::AssumptionExceeded => Some(SeedOutcome::AssumptionExceeded),
         Outcome::Nondeterministic => Some(SeedOutcome::Nondeterministic),
         _ => None,
     };
@@ -103,7 +104,9 @@ fn word(scenario: &Tested) -> Cell {
 pub(crate) fn tint(outcome: Outcome) -> Tint {
     match outcome {
         Outcome::Passed | Outcome::Caught => Tint::Good,
-        Outcome::Inconclusive | Outcome::NothingTested | Outcome::Unfinished => Tint::Doubtful,
+        Outcome::Inconclusive | Outcome::NothingTested | Outcome::AssumptionExceeded | Outcome::Unfinished => {
+            Tint::Doubtful
+        }
         Outcome::Violated | Outcome::GotAway | Outcome::RightViolated | Outcome::Nondeterministic => Tint::Bad,
     }
 }

@@ -11,7 +11,7 @@ use shaketable_sim::time::Instant;
 
 use crate::results::evidence::Evidence;
 use crate::results::properties::is_missed;
-use crate::results::summary::{Found, Nondeterminism, Notice, Outcome, Side, Tested};
+use crate::results::summary::{Found, Nondeterminism, Notice, Outcome, Side, Tested, UndecidedShare};
 use crate::text::report_block::{Block, add_divergence};
 use crate::text::summary::tint;
 use crate::text::{Style, Tint, counted, grouped, visible};
@@ -30,6 +30,7 @@ pub(crate) fn blocks(scenario: &Tested, alone: bool, style: Style) -> Vec<Block>
     if let Some(notice) = &scenario.inconclusive {
         blocks.push(inconclusive(scenario, notice, style));
     }
+    blocks.extend(scenario.undecided.iter().map(|share| undecided(scenario, share, style)));
     blocks.extend(never_struck(scenario, style));
     blocks.extend(without_requests(scenario, style));
     if scenario.is_told(alone) {
@@ -160,7 +161,7 @@ pub(super) fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
                 block.line("remedy", &gap.remedy);
             }
             if scenario.unmet.is_empty() && gaps.is_empty() {
-                block.line("reason", "every seed exceeded the fault model, was inconclusive or completed no operation");
+                block.line("reason", "no seed completed an operation");
             }
         }
         _ => return None,
@@ -227,13 +228,24 @@ fn doubt(scenario: &Tested, title: &str, notice: &Notice, style: Style) -> Block
 }
 
 fn exceeded(scenario: &Tested, notice: &Notice, style: Style) -> Block {
-    let mut block =
-        doubt(scenario, "assumption exceeded: a fault is outside the protocol's fault model", notice, style);
+    let shown = scenario.excess.as_ref().map(|run| Notice { first: run.seed, why: run.why.clone(), ..*notice });
+    let title = "assumption exceeded: a fault is outside the protocol's fault model";
+    let mut block = doubt(scenario, title, shown.as_ref().unwrap_or(notice), style);
     let broke = |(signature, seeds): (&str, u64)| {
         format!("{} in {} of {}", visible(signature), grouped(seeds), counted(scenario.seeds.ran, "seed"))
     };
     block.lines("broke", &Vec::from_iter(scenario.excused_violations().into_iter().map(broke)));
     block.line("help", BEYOND_ASSUMPTIONS);
+    scenario.excess.iter().for_each(|run| block.reproduce(&run.reproduce));
+    block
+}
+
+fn undecided(scenario: &Tested, share: &UndecidedShare, style: Style) -> Block {
+    let mut block = Block::new(style);
+    block.title(Tint::Doubtful, "undecided", SHARE);
+    block.line("scenario", &scenario.name);
+    block.line("reason", &share.reason);
+    block.line("remedy", &share.remedy);
     block
 }
 

@@ -86,10 +86,12 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
         block
     };
     let exceeded = scenario.exceeded.as_ref().map(|why| {
-        let mut block = notice("assumption exceeded", why);
+        let shown = scenario.excess.as_ref().map(|run| Notice { first: run.seed, why: run.why.clone(), ..*why });
+        let mut block = notice("assumption exceeded", shown.as_ref().unwrap_or(why));
         let broke = |(signature, runs)| format!("{} in {}", visible(signature), counted(runs, "run"));
         block.lines("broke", &Vec::from_iter(RunsBy::BrokenProperty.get(&scenario.coverage).into_iter().map(broke)));
         block.line("help", super::failure::BEYOND_ASSUMPTIONS);
+        scenario.excess.iter().for_each(|run| block.reproduce(&run.reproduce));
         block
     });
     let inconclusive = scenario.inconclusive.as_ref().map(|why| notice("inconclusive", why));

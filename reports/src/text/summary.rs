@@ -7,7 +7,7 @@ use shaketable_sim::time::Span;
 
 use crate::program::line_width;
 use crate::results::checks::Checklist;
-use crate::results::summary::{Summary, Tested, totals};
+use crate::results::summary::{Outcome, Summary, Tested, totals};
 use crate::text::brief::FEW;
 use crate::text::cells::labelled;
 pub(crate) use crate::text::cells::{faint, plain, result, tint};
@@ -127,7 +127,8 @@ pub(crate) fn gaps(scenarios: &[Tested], checklist: &Checklist, style: Style) ->
 pub(crate) fn uncounted<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> String {
     let (mut exceeded, mut untested) = (0, 0);
     for tested in scenarios {
-        exceeded += tested.exceeded.as_ref().map_or(0, |notice| notice.seeds);
+        let is_hidden = tested.outcome != Outcome::AssumptionExceeded;
+        exceeded += tested.exceeded.as_ref().filter(|_| is_hidden).map_or(0, |notice| notice.seeds);
         untested += if tested.outcome.is_good() { EvidenceCounter::NothingTested.get(&tested.coverage) } else { 0 };
     }
     let parts = [("assumption exceeded", exceeded), ("nothing tested", untested)].into_iter();

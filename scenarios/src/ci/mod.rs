@@ -205,8 +205,11 @@ fn has_run_away(scenario: &Scenario, examined: &[Examined]) -> bool {
 
 /// Returns the commands that reproduce the violations.
 fn told<'a>(examined: impl Iterator<Item = &'a Examined>) -> Vec<&'a str> {
-    let found = examined.flat_map(|examined| &examined.tested.violations);
-    found.map(|found| found.example.reproduce.as_str()).collect()
+    let commands = |Examined { tested, .. }: &'a Examined| {
+        let excess = tested.excess.iter().map(|excess| excess.reproduce.as_str());
+        tested.violations.iter().map(|found| found.example.reproduce.as_str()).chain(excess)
+    };
+    examined.flat_map(commands).collect()
 }
 
 /// Derives this many seeds from a text. None of them is among the scenario's own.

@@ -11,9 +11,9 @@ use crate::sweep::counts::{Part, Terms};
 pub(crate) fn as_ci(parts: &[Part], summary: &Summary, text: &dyn Fn(&Terms) -> String) -> Ci {
     let examine = |(Part { terms, .. }, tested): (&Part, &Tested)| {
         let mut properties = with_violated(terms, &text(terms), tested);
-        // `reach` is checked only over as many seeds as the scenario states.
-        let is_whole = tested.seeds.ran >= terms.meant_for || !tested.unmet.is_empty();
-        properties.retain(|property| is_whole || !matches!(property.about, About::Reach(..)));
+        let is_whole = tested.seeds.ran >= terms.asked || !tested.unmet.is_empty();
+        let is_checked = |wanted| is_whole && terms.goal(wanted) > 0;
+        properties.retain(|property| !matches!(property.about, About::Reach(_, wanted) if !is_checked(wanted)));
         Examined { properties, tested: tested.clone() }
     };
     let own = parts.iter().zip(&summary.scenarios).map(examine).collect();

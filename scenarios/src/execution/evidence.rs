@@ -2,11 +2,9 @@
 //! [`shaketable_reports::Evidence`] compares the two.
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports::Evidence;
-use shaketable_sim::faults::Start;
 use shaketable_sim::history::Outcome;
 use shaketable_sim::protocol::internal::EvidenceCounter as Counter;
-use shaketable_sim::run::{Coverage, Obstacle, Run, Verdict};
+use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::spec::Spec;
 
 use crate::programs::keys::MAELSTROM;
@@ -46,22 +44,32 @@ fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
         || (run.coverage.completed_ops > 0 && (scenario.script.is_some() || (succeeds(true) && succeeds(false))))
 }
 
-/// The evidence that a scenario needs for a pass.
+/// The evidence that a scenario needs for a pass, with any number of seeds.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[serde(rename_all = "kebab-case", from = "StoredRequirements")]
 pub(crate) struct Requirements {
     /// Whether the scenario states or generates faults, so that one must have an effect.
     fault: bool,
     /// Whether each stated fault must be injected.
     every_fault: bool,
-    /// Whether even a few seeds need an effective fault. Programs often get no more than that.
-    in_samples: bool,
-    /// Whether no stated fault may be prevented by `max-down`, or ignored, in every run.
+}
+
+/// Older shards name the stated faults that they require in further fields.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct StoredRequirements {
+    fault: bool,
+    every_fault: bool,
     #[serde(default)]
     no_veto: bool,
-    /// The numbers of the stated faults with a fixed time, which even a single run must inject.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     timed: Vec<usize>,
+}
+
+impl From<StoredRequirements> for Requirements {
+    fn from(StoredRequirements { fault, every_fault, no_veto, timed }: StoredRequirements) -> Requirements {
+        Requirements { fault, every_fault: every_fault || no_veto || !timed.is_empty() }
+    }
 }
 
 impl Requirements {
@@ -69,32 +77,23 @@ impl Requirements {
     /// which only add to others.
     pub(crate) fn of(scenario: &Scenario) -> Option<Requirements> {
         let expect = &scenario.expect;
-        let states_faults = !scenario.plan.faults.is_empty() && !scenario.has_optional_faults();
+        let states_faults = !scenario.plan.faults.is_empty() && expect.every_fault_strikes;
         let generates_faults = scenario.strategy != Strategy::File;
         let runs_programs = scenario.protocol.hosted;
         // Maelstrom's challenges partition nodes that are meant to need no communication.
         let is_maelstrom = runs_programs && scenario.config.get(MAELSTROM).is_some();
         // The overlap of two requests takes the place of a fault.
         let states_race = runs_programs && scenario.race().is_some();
-        let timed = (1..).zip(&scenario.plan.faults).filter(|(_, fault)| matches!(fault.start, Start::At(_)));
         expect.requires_evidence.then_some(Requirements {
             fault: (states_faults && !is_maelstrom) || generates_faults || states_race,
-            every_fault: states_faults && !generates_faults && runs_programs,
-            in_samples: runs_programs,
-            no_veto: states_faults && !generates_faults && scenario.swarm.is_none(),
-            timed: timed.map(|(number, _)| number).filter(|_| states_faults && !generates_faults).collect(),
+            every_fault: states_faults && !generates_faults,
         })
     }
 
-    /// Marks the requirements in the sum of all runs. A sample has too few runs for rare triggers.
-    pub(crate) fn mark(&self, is_sample: bool, sum: &mut Coverage) {
+    /// Marks the requirements in the sum of all runs.
+    pub(crate) fn mark(&self, sum: &mut Coverage) {
         Counter::RequiresCompletion.count_if(true, sum);
-        Counter::RequiresFault.count_if(self.fault && (self.in_samples || !is_sample), sum);
-        Evidence::require_faults(sum, &|fault| {
-            // A fault for one type of message was in force, and that type may be rare.
-            let is_timed = self.timed.contains(&fault.number) && fault.reason != Obstacle::NoMessage;
-            let is_vetoed = fault.reason == Obstacle::MaxDown || fault.reason >= Obstacle::Ignored;
-            is_timed || (!is_sample && (self.every_fault || (self.no_veto && is_vetoed)))
-        });
+        Counter::RequiresFault.count_if(self.fault, sum);
+        Counter::RequiresEveryFault.count_if(self.every_fault, sum);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shaketable_sim::protocol::internal::{DroppedCommand, Waits};
+use shaketable_sim::protocol::internal::{DroppedCommand, ExcusedViolation, Waits};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::world::RUNAWAY;
@@ -36,6 +36,8 @@ pub(crate) struct Attempt {
     pub(crate) missed_requirement: bool,
     /// The cause of its violation, if the signature can have several.
     pub(crate) cause: Option<String>,
+    /// The violation that a fault outside the fault model excuses.
+    pub(crate) excused: Option<Box<ExcusedViolation>>,
     pub(crate) restore: Restore,
     pub(crate) waits: Option<Arc<Waits>>,
     pub(crate) dropped_commands: Vec<DroppedCommand>,
@@ -60,6 +62,7 @@ impl From<Outcome<AnyService>> for Attempt {
             abort,
             missed_requirement,
             cause: diagnosis.cause,
+            excused: diagnosis.excused,
             restore,
             waits: diagnosis.waits,
             dropped_commands: diagnosis.dropped_commands,

@@ -50,11 +50,6 @@ impl Scenario {
         }
     }
 
-    /// Returns whether the file allows runs without its stated faults.
-    pub(crate) fn has_optional_faults(&self) -> bool {
-        self.freedom.states("expect.every-fault-strikes") && !self.expect.every_fault_strikes
-    }
-
     /// Returns the properties, in the order of reports.
     pub(crate) fn checks(&self) -> Vec<Check> {
         let (plan, protocol) = (&self.plan, self.protocol);

@@ -24,6 +24,7 @@ use shaketable_reports::Statistics;
 use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::internal::ExcusedViolation;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::swarm::{FaultModel, Swarm};
@@ -112,6 +113,14 @@ impl Scenario {
         applied.iter().map(again).collect()
     }
 
+    /// Returns whether the file states all faults that excuse a violation. Others are generated.
+    pub(crate) fn states_excuse_of(&self, excused: &ExcusedViolation) -> bool {
+        let is_stated = |fault: &PlannedFault| {
+            self.plan.faults.iter().any(|own| own.kind.name == fault.kind.name && own.written() == fault.written())
+        };
+        excused.faults.iter().all(is_stated)
+    }
+
     /// Returns the limits of a run, if the guard enforces them.
     pub(crate) fn guard_limits(&self) -> Option<HostLimits> {
         self.runtime.is_guarded().then_some(self.host_limits)
@@ -151,8 +160,8 @@ pub(crate) enum Strategy {
     Pct,
     /// Use `pct` for half of the seeds, and `file` and `swarm` for a quarter each
     Mixed,
-    /// Generate a short run for each seed; if the file omits `nodes` or `duration`, also sample the
-    /// cluster size, parameters, workload and latencies
+    /// Generate faults for each seed, in addition to the file's; if it omits `nodes` or `duration`,
+    /// also sample the cluster size, parameters, workload and latencies
     Auto,
 }
 

@@ -225,6 +225,9 @@ pub(crate) static TOP: &[Param] = &[
     ),
 ];
 
+/// The key in `[heal]` that lets it end permanent faults.
+pub(crate) const RESTORE_QUORUM: &str = "restore-quorum";
+
 /// The keys of `[expect]`.
 pub(crate) static EXPECT: &[Param] = &[
     Param {
@@ -243,9 +246,8 @@ pub(crate) static EXPECT: &[Param] = &[
     Param {
         name: "every-fault-strikes",
         shape: Shape::Flag,
-        default: DefaultValue::Value(Literal::Flag(false)),
-        doc: "whether each `[[fault]]` must be injected in at least one seed; without this key, programs require that, \
-             and other protocols each fault with `at`, and one effective fault",
+        default: DefaultValue::Value(Literal::Flag(true)),
+        doc: "whether each `[[fault]]` must be injected in at least one seed; `false` makes the faults optional",
     },
     bound(MAX_OUTAGE.name, Shape::Span, "the longest time that clients may wait while no read, or no write, succeeds"),
     bound(MAX_LATENCY.name, Shape::Table(LATENCIES), "bounds on the time from a request to a success, in each run"),

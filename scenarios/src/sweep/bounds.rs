@@ -1,13 +1,24 @@
 //! Judges the `bounds` in `[expect]` by the seeds that have met them.
 
-use shaketable_reports::{Side, counted, grouped};
+use shaketable_reports::{Side, UndecidedShare, counted, grouped};
 use shaketable_sim::plan::safeguards::{BOUND, SHARE};
 use shaketable_sim::protocol::internal::{Bound, Remark, RemarkClass};
 use shaketable_sim::time::Instant;
+use shaketable_verdicts::share::Share;
 
 use super::counts::{Part, ViolatingRun, ViolationGroup};
 use super::samples::{Miss, Sample};
 use crate::execution::reproduce::{Reproduction, from_seed};
+
+/// The answer of the seeds to a bound.
+enum Answer {
+    Met,
+    Missed,
+    /// They neither show nor refute its share.
+    Undecided(UndecidedShare),
+    /// None has its figure, or each has ended during its wait: the reason, and the remedy.
+    Unmeasured(String, String),
+}
 
 impl Part {
     /// Returns each bound with its sample. A single seed is judged like its replay, without them.
@@ -23,49 +34,60 @@ impl Part {
         (startups < self.counts.ran).then_some(startups)
     }
 
-    /// Returns why a sample cannot confirm its bound, and the remedy.
-    fn shortfall(&self, bound: &Bound, sample: Sample) -> Option<(String, String)> {
-        let (needed, seeds) = (bound.smallest_sample(), counted(sample.seeds, "seed"));
-        // The slowest seeds are the likeliest to be undecided, so none counts as within the limit.
-        let is_open = sample.undecided > 0 && bound.is_broken_by(sample.misses + sample.undecided, sample.seeds);
-        Some(match self.shared_startups() {
-            _ if sample.seeds == 0 => (
-                format!("`{bound}`, because no seed has `{}`", bound.figure),
-                "check that it applies to the protocol and the faults".to_owned(),
-            ),
-            _ if sample.undecided == sample.seeds || (bound.share.is_some() && is_open) => undecided(bound, sample),
-            _ if sample.seeds < needed => (
-                format!("`{bound}`, because {seeds} cannot show such a share with 95% confidence"),
-                format!("run at least {} seeds that have `{}`", grouped(needed), bound.figure),
-            ),
-            Some(startups) if startups < needed => (
-                format!(
-                    "`{bound}`, because the seeds share {}, and are not independent",
-                    counted(startups, "start-up")
-                ),
-                "write `seeds-per-startup = 1` in [program]".to_owned(),
-            ),
-            _ => return None,
-        })
+    fn answer(&self, bound: &Bound, sample: Sample) -> Answer {
+        let Sample { seeds, misses, undecided: open, .. } = sample;
+        if seeds == 0 {
+            let remedy = "check that it applies to the protocol and the faults".to_owned();
+            return Answer::Unmeasured(format!("`{bound}`, because no seed has `{}`", bound.figure), remedy);
+        } else if open == seeds {
+            return Answer::Unmeasured(open_waits(bound, sample), LONGER_RUNS.to_owned());
+        }
+        let Some(share) = bound.share.map(|share| Share(share.parts())) else {
+            return if misses > 0 { Answer::Missed } else { Answer::Met };
+        };
+        let undecided = |reason, remedy| Answer::Undecided(UndecidedShare { reason, remedy });
+        // The slowest seeds are the likeliest to end during the wait, so none counts for either side.
+        if share.is_missed(misses, seeds) {
+            Answer::Missed
+        } else if !share.is_met(misses, seeds) {
+            let reason = format!("{}, which neither shows nor refutes it with 95% confidence", describe(bound, sample));
+            undecided(reason, more_seeds(bound, share, sample))
+        } else if !share.is_met(misses + open, seeds) {
+            undecided(open_waits(bound, sample), LONGER_RUNS.to_owned())
+        } else if let Some(startups) = self.shared_startups().filter(|startups| *startups < share.seeds_to_meet(0)) {
+            let startups = counted(startups, "start-up");
+            let reason = format!("`{bound}`, because the seeds share {startups}, and are not independent");
+            undecided(reason, "write `seeds-per-startup = 1` in [program]".to_owned())
+        } else {
+            Answer::Met
+        }
     }
 
-    /// Adds a remark on each bound that is confirmed for a share, or cannot be confirmed.
+    /// Adds a remark on each bound that is confirmed for a share, or that some seeds cannot judge.
     pub(super) fn remark_on_bounds(&mut self) {
-        for (bound, sample) in self.samples().into_iter().filter(|(bound, it)| !bound.is_broken_by(it.misses, it.seeds))
-        {
-            let remark = match self.shortfall(&bound, sample) {
-                Some((reason, remedy)) => Remark::new(RemarkClass::Gap, Remark::TOO_FEW_SEEDS, &reason, &remedy),
-                None if bound.share.is_some() => {
+        for (bound, sample) in self.samples() {
+            let remark = match self.answer(&bound, sample) {
+                Answer::Unmeasured(reason, remedy) => {
+                    Remark::new(RemarkClass::Gap, Remark::TOO_FEW_SEEDS, &reason, &remedy)
+                }
+                Answer::Met if bound.share.is_some() => {
                     Remark::new(RemarkClass::Checked, "met-share", &describe(&bound, sample), "")
                 }
-                None if sample.undecided > 0 => {
-                    let (reason, remedy) = undecided(&bound, sample);
-                    Remark::new(RemarkClass::Gap, "undecided-bound", &reason, &remedy)
+                Answer::Met if sample.undecided > 0 => {
+                    Remark::new(RemarkClass::Gap, "undecided-bound", &open_waits(&bound, sample), LONGER_RUNS)
                 }
-                None => continue,
+                Answer::Met | Answer::Missed | Answer::Undecided(_) => continue,
             };
             remark.add_to(&mut self.counts.coverage);
         }
+    }
+
+    pub(super) fn undecided_shares(&self) -> Vec<UndecidedShare> {
+        let undecided = |(bound, sample): (Bound, Sample)| match self.answer(&bound, sample) {
+            Answer::Undecided(undecided) => Some(undecided),
+            _ => None,
+        };
+        self.samples().into_iter().filter_map(undecided).collect()
     }
 
     /// Returns the checks of the bounds, each with whether the seeds suffice for all its bounds.
@@ -74,7 +96,7 @@ impl Part {
         let check = |(name, has_share): (&'static str, bool)| {
             let mut own = samples.iter().filter(|(bound, _)| bound.share.is_some() == has_share).peekable();
             own.peek()?;
-            Some((name, own.all(|(bound, sample)| self.shortfall(bound, *sample).is_none())))
+            Some((name, own.all(|(bound, sample)| matches!(self.answer(bound, *sample), Answer::Met | Answer::Missed))))
         };
         [(BOUND, false), (SHARE, true)].into_iter().filter_map(check).collect()
     }
@@ -82,7 +104,7 @@ impl Part {
     /// Returns the violation of the bounds that too many seeds have missed.
     pub(super) fn missed_shares(&self) -> Option<ViolationGroup> {
         let mut missed = self.samples();
-        missed.retain(|(bound, sample)| bound.share.is_some() && bound.is_broken_by(sample.misses, sample.seeds));
+        missed.retain(|(bound, sample)| bound.share.is_some() && matches!(self.answer(bound, *sample), Answer::Missed));
         let &(_, Sample { misses, worst, .. }) = missed.first()?;
         let Miss { seed, digest, events, .. } = worst?;
         let story = missed.iter().map(|(bound, sample)| describe(bound, *sample)).collect();
@@ -98,9 +120,23 @@ impl Part {
     }
 }
 
-fn undecided(bound: &Bound, sample: Sample) -> (String, String) {
-    let reason = format!("`{bound}` in {}, which ended during that wait", counted(sample.undecided, "seed"));
-    (reason, "raise `duration`, or add a [heal]".to_owned())
+const LONGER_RUNS: &str = "raise `duration`, or add a [heal]";
+
+fn open_waits(bound: &Bound, sample: Sample) -> String {
+    format!("`{bound}` in {}, which ended during that wait", counted(sample.undecided, "seed"))
+}
+
+/// Returns the remedy for a sample that is too small.
+fn more_seeds(bound: &Bound, share: Share, Sample { seeds, misses, .. }: Sample) -> String {
+    let figure = &bound.figure;
+    match share.seeds_to_decide(misses, seeds).map(grouped) {
+        Some(needed) if misses == 0 => format!("run at least {needed} seeds that have `{figure}`"),
+        Some(needed) => format!("at this rate, about {needed} seeds that have `{figure}` would decide it"),
+        None => {
+            let needed = grouped(share.seeds_to_meet(misses));
+            format!("the sample is at the bound, so a pass needs at least {needed} seeds, and no further miss")
+        }
+    }
 }
 
 fn describe(bound: &Bound, Sample { seeds, misses, undecided, .. }: Sample) -> String {

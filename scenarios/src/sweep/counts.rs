@@ -25,6 +25,7 @@ use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario, Strategy};
 use crate::sweep::case_store::Cases;
 use crate::sweep::causes::{self, Causes};
+use crate::sweep::excess::ExcessRun;
 use crate::sweep::first_runs::FirstRuns;
 use crate::sweep::hex;
 use crate::sweep::samples::{self, Sample};
@@ -51,11 +52,11 @@ pub(crate) struct Terms {
     pub(crate) first: u64,
     /// Number of seeds to run, starting with the first.
     pub(crate) asked: u64,
-    /// Number of seeds for which `reach` was written. A sweep with fewer need not reach it.
+    /// Number of seeds for which `reach` was written. Fewer have a [lower goal](Terms::goal).
     pub(crate) meant_for: u64,
     /// The least coverage: names of `Coverage` or milestones, with counts.
     pub(crate) reach: Vec<(String, u64)>,
-    /// Number of planned faults, if each must be injected in some seed.
+    /// In shards without `requirements`: the number of faults, if each must be injected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     must_strike: Option<u64>,
     /// Whether a missed property of a program counts like a missed `reach`.
@@ -111,6 +112,9 @@ pub(crate) struct Counts {
     pub(crate) inconclusive: Option<Inconclusive>,
     /// The runs with more faults than the protocol tolerates.
     pub(crate) exceeded: Option<Notice>,
+    /// The first of those in which a stated fault has broken a property.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) excess: Option<ExcessRun>,
     /// The runs that differed when they were repeated.
     pub(crate) wavering: Option<Nondeterminism>,
     /// The statistics of Maelstrom nodes.
@@ -227,7 +231,7 @@ impl Terms {
                 }
                 _ => Vec::new(),
             },
-            must_strike: scenario.expect.every_fault_strikes.then_some(scenario.plan.faults.len() as u64),
+            must_strike: None,
             requires_properties: scenario.protocol.hosted
                 && scenario.expect.requires_evidence
                 && scenario.strategy == Strategy::File,
@@ -238,6 +242,17 @@ impl Terms {
             columns: scenario.plan.columns().to_vec(),
             seeds_per_startup: Some(scenario.runtime.seeds_per_startup(&scenario.config)).filter(|seeds| *seeds > 1),
         }
+    }
+
+    /// Returns a goal of `reach` for the seeds that run. A small sample varies more, so a fraction
+    /// of the file's seeds needs the square of that fraction. A single one of them needs nothing.
+    pub(crate) fn goal(&self, wanted: u64) -> u64 {
+        if self.asked >= self.meant_for {
+            return wanted;
+        }
+        let part = |whole: u128| whole.saturating_mul(self.asked.into()) / u128::from(self.meant_for);
+        let rounded = (part(part(u128::from(wanted) << 8)) + (1 << 7)) >> 8;
+        if self.asked > 1 { u64::try_from(rounded).unwrap_or(wanted) } else { 0 }
     }
 
     /// Returns whether a violation is expected.
@@ -304,6 +319,7 @@ impl Counts {
         self.ran += later.ran;
         self.case = self.case.or(later.case);
         self.caught = self.caught.or(later.caught);
+        self.excess = self.excess.take().or(later.excess);
         self.simulated = self.simulated + later.simulated;
         self.coverage.add(&later.coverage);
         self.counted_ops += later.counted_ops;
@@ -352,6 +368,7 @@ impl Part {
     /// Judges the scenario. Cases that are not saved in a file yet are written with `cases`.
     pub(crate) fn judge(mut self, cases: &mut Cases) -> Tested {
         let (outcome, unmet) = self.outcome();
+        let undecided = self.undecided_shares();
         self.counts.violations.extend(self.missed_shares());
         let Part { terms, counts } = self;
         Tested {
@@ -364,6 +381,8 @@ impl Part {
             violations: counts.violations.into_iter().map(|met| found(met, &terms, cases)).collect(),
             inconclusive: counts.inconclusive.map(Notice::from),
             exceeded: counts.exceeded,
+            excess: counts.excess.map(|run| run.report((Path::new(&terms.name), terms.strategy), cases)),
+            undecided,
             wavering: counts.wavering,
             name: terms.name,
             protocol: terms.protocol,
@@ -373,19 +392,15 @@ impl Part {
     /// Marks the requirements in the coverage. Returns the outcome and the missed goals.
     pub(super) fn outcome(&mut self) -> (Outcome, Vec<Unmet>) {
         if let Some(requirements) = &self.terms.requirements {
-            requirements.mark(self.terms.asked < self.terms.meant_for, &mut self.counts.coverage);
+            requirements.mark(&mut self.counts.coverage);
         }
         self.remark_on_bounds();
         let unmet = self.unmet();
         (Outcome::of(self.facts(&unmet)), unmet)
     }
 
-    /// Returns the coverage that was not reached. It is required only if at least as many seeds ran
-    /// as the file's `reach` is written for.
+    /// Returns the coverage that was not reached.
     fn unmet(&self) -> Vec<Unmet> {
-        if self.terms.asked < self.terms.meant_for {
-            return Vec::new();
-        }
         let (mut named, properties) = (self.counts.coverage.named(), self.counts.coverage.properties());
         named.extend(properties.iter().map(|property| (property.name, property.hits)));
         let got = |wanted: &str| named.iter().find(|(name, _)| *name == wanted).map_or(0, |(_, number)| *number);
@@ -400,7 +415,8 @@ impl Part {
             .filter(|property| self.terms.requires_properties && PropertyResult::of(property).is_missed())
             .filter(|property| self.terms.reach.iter().all(|(name, _)| name != property.name))
             .map(|property| Unmet { name: property.name.to_owned(), wanted: 1, got: 0 });
-        numbers.chain(struck).chain(missed).filter(|unmet| unmet.got < unmet.wanted).collect()
+        let scaled = numbers.chain(struck).chain(missed).map(|it| Unmet { wanted: self.terms.goal(it.wanted), ..it });
+        scaled.filter(|unmet| unmet.got < unmet.wanted).collect()
     }
 
     fn facts(&self, unmet: &[Unmet]) -> Facts {
@@ -414,6 +430,9 @@ impl Part {
             has_violation: counts.violations.iter().any(|met| met.side == Side::Own) || self.missed_shares().is_some(),
             is_aborted: counts.is_aborted(),
             has_seeds_left: counts.ran < terms.asked,
+            has_undecided_share: !self.undecided_shares().is_empty(),
+            has_excused_run: counts.exceeded.is_some(),
+            has_stated_excess: counts.excess.is_some(),
             has_valid_run: counts.counted_ops > 0 || terms.kept,
             has_gap: !unmet.is_empty() || Evidence(&counts.coverage).is_insufficient(),
             ..Facts::default()

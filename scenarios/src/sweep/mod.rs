@@ -5,6 +5,7 @@ pub(crate) mod case_store;
 pub(crate) mod causes;
 pub(crate) mod confirmation;
 pub(crate) mod counts;
+pub(crate) mod excess;
 pub(crate) mod first_runs;
 mod hex;
 mod samples;

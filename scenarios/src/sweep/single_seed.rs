@@ -41,11 +41,10 @@ fn must_pass(scenario: &Scenario) -> bool {
 /// scenario, so that its figures count.
 pub(crate) fn count_skipped_faults(scenario: &Scenario, run: &Run<AnyService>, total: &mut Coverage) -> bool {
     // Otherwise the stated faults are optional, or replaced by generated ones.
-    if !must_pass(scenario) || scenario.strategy != Strategy::File || scenario.has_optional_faults() {
+    if !must_pass(scenario) || scenario.strategy != Strategy::File || !scenario.expect.every_fault_strikes {
         return true;
     }
-    // A fault for one type of message was in force, even if no such message was sent.
-    let is_skipped = |it: &&NeverStruck| it.number <= scenario.plan.faults.len() && it.reason != Obstacle::NoMessage;
+    let is_skipped = |it: &&NeverStruck| it.number <= scenario.plan.faults.len();
     let skipped = Vec::from_iter(run.coverage.never_struck.iter().filter(is_skipped));
     // A run that has ended early says nothing about the aim of its later faults.
     let was_due = |it: &&&NeverStruck| run.verdict == Verdict::Pass || it.reason > Obstacle::TooLate;

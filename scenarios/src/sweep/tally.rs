@@ -14,6 +14,7 @@ use super::case_store::Cases;
 use super::causes::{self, CauseCount, Causes};
 use super::confirmation::deferred_signature;
 use super::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
+use super::excess::ExcessRun;
 use super::samples::{self, Sample};
 use super::single_seed::{SingleSeed, count_skipped_faults};
 use crate::execution::repetition::Attempt;
@@ -90,6 +91,9 @@ impl<'a> Tally<'a> {
         }
         self.counts.simulated = self.counts.simulated + Span::nanos(trial.own.run.end.as_nanos());
         self.attempt(Side::Own, &trial.own, trial.right.is_none(), cases);
+        if self.counts.excess.is_none() && trial.own.deterministic {
+            self.counts.excess = ExcessRun::save(self.scenario, self.scenario, &trial.own, cases);
+        }
         // A seed is counted once, even if it exceeds an assumption on both sides.
         let is_excused = |attempt: &Attempt| matches!(attempt.run.verdict, Verdict::AssumptionExceeded(_));
         if let Some(right) =

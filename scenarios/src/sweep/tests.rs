@@ -221,6 +221,16 @@ fn what_a_file_wants_reached_is_asked_of_its_own_trouble_alone() {
 }
 
 #[test]
+fn a_part_of_the_seeds_has_a_lower_goal() {
+    let rest = "seeds = '0..100'\n[expect]\nreach = { crashes = 1, restarts = 400 }\n";
+    for (seeds, goals) in [(200, &[1, 400][..]), (99, &[1, 392]), (50, &[100]), (5, &[1]), (3, &[]), (1, &[])] {
+        let tested = chosen("part", "fake", rest, &Choice::Range(0..seeds));
+        assert_eq!(Vec::from_iter(tested.unmet.iter().map(|unmet| unmet.wanted)), goals, "{seeds} seeds");
+        assert_eq!(tested.outcome == Outcome::Passed, goals.is_empty());
+    }
+}
+
+#[test]
 fn a_green_run_that_tested_nothing_is_red() {
     let unmet = tested("unmet", "fake", "seeds = \"0..9\"\n[expect]\nreach = { crashes = 1, completed-ops = 90 }\n");
     assert_eq!(unmet.outcome, Outcome::NothingTested);
@@ -233,7 +243,7 @@ fn a_green_run_that_tested_nothing_is_red() {
         Outcome::NothingTested
     );
     let exceeded = tested("exceeded", "fake", "seeds = \"0..9\"\n[fake]\nright = \"*:exceeded\"\n");
-    assert_eq!((exceeded.outcome, exceeded.exceeded.unwrap().seeds), (Outcome::NothingTested, 9));
+    assert_eq!((exceeded.outcome, exceeded.exceeded.unwrap().seeds), (Outcome::AssumptionExceeded, 9));
 }
 
 #[test]

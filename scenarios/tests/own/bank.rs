@@ -100,6 +100,35 @@ impl Node for Server {
     }
 }
 
+/// A single server that survives crashes, but relies on its disk, as the default fault model allows.
+#[derive(Clone)]
+struct Ledger(<Bank as Spec>::State);
+
+impl Node for Ledger {
+    type Config = ();
+    type Msg = NoMessage;
+    type Timer = ();
+    type Record = Deal;
+    type Service = Bank;
+    type Invariants = NoInvariants;
+
+    fn boot((): &(), disk: Recovered<Deal>, _: &mut Ctx<'_, Self>) -> Self {
+        let mut state = Default::default();
+        disk.intact().into_iter().for_each(|deal| drop(Bank::apply(&mut state, &deal)));
+        Ledger(state)
+    }
+
+    fn on_request(&mut self, id: RequestId, deal: Deal, ctx: &mut Ctx<'_, Self>) {
+        let ret = Bank::apply(&mut self.0, &deal);
+        ctx.write(deal);
+        ctx.after_sync(|ctx| ctx.reply(id, ret));
+    }
+
+    fn observe(&self) -> Observation {
+        Observation::default()
+    }
+}
+
 /// Percentages that are not weights, because they add up to more than 100.
 const TRANSFERS: Param =
     Param::count("transfers", 0..=100, 80, "of 100 deals that are no notes, how many are transfers");
@@ -139,7 +168,15 @@ fn bank(name: &'static str, default: &'static str) -> Protocol<Server> {
 
 pub(crate) fn program() -> Program {
     let idle = Protocol::<Server>::new("idle-bank", "nobody ever asks it for anything", |_| false);
-    Program::new().protocol(bank("bank", "deals")).protocol(bank("club", "the same again")).protocol(idle)
+    // A repeated note changes nothing, so the server needs no sessions.
+    let ledger = Protocol::<Ledger>::new("ledger", "one durable server", |_| ()).workload(
+        "notes",
+        "the same note again and again",
+        &[],
+        |_, _, _, _| Deal::Note("paid".to_owned()),
+    );
+    let banks = Program::new().protocol(bank("bank", "deals")).protocol(bank("club", "the same again"));
+    banks.protocol(idle).protocol(ledger)
 }
 
 /// Set if this target runs as the program of the bank.

@@ -12,7 +12,7 @@ use crate::common::{file, folder};
 
 pub(crate) const TESTS: [(&str, fn()); 4] = [
     ("results::generated_runs_have_one_result", generated_runs_have_one_result),
-    ("results::timed_faults_are_required", timed_faults_are_required),
+    ("results::stated_faults_are_required", stated_faults_are_required),
     ("results::saved_cases_have_one_result", saved_cases_have_one_result),
     ("results::passing_tests_show_their_gaps", passing_tests_show_their_gaps),
 ];
@@ -82,11 +82,11 @@ fn generated_runs_have_one_result() {
     assert_eq!(codes, [0, 1, 3, 4].into());
 }
 
-fn timed_faults_are_required() {
+fn stated_faults_are_required() {
     let rare_message = "{ cut = { from = 'n1', to = 'n2', message = 'Rare', at = '100ms' } }";
-    for (fault, code) in [(WITHOUT_TARGET, 4), (UNTRIGGERED, 0), (rare_message, 0)] {
+    for fault in [WITHOUT_TARGET, UNTRIGGERED, rare_message] {
         let text = format!("protocol = 'bank'\n{HEAD}\nseeds = '0..2'\nfault = [{EFFECTIVE}, {fault}]");
-        assert_codes(&project("results-timed", &text), &["run", "run --seed=1", "replay --seed=1"], code);
+        assert_codes(&project("results-timed", &text), &["run", "run --seed=1", "replay --seed=1"], 4);
         assert_codes(&project("results-timed", &format!("{text}\nexpect.every-fault-strikes = false")), &["run"], 0);
     }
 }

@@ -3,6 +3,7 @@
 mod bounds;
 mod columns;
 mod commands;
+mod experiments;
 mod sequences;
 mod shares;
 
@@ -75,7 +76,7 @@ fn a_property_that_excused_seeds_have_broken_is_not_held() {
     let directory = project("excused", NO_SYNCS);
     let row = row(&directory, "run s.toml");
     let (seeds, property) = (&row["outcomes"]["assumption-exceeded"], "invariant/leader-completeness");
-    assert!(seeds.as_u64() > Some(2) && row["outcome"] == "passed", "{row}");
+    assert!(seeds.as_u64() > Some(2) && row["outcome"] == "assumption-exceeded", "{row}");
     assert_eq!(row["assumption-exceeded"]["broke"], json!({ property: seeds }));
     assert_eq!(
         (&check(&row, property)["result"], &check(&row, property)["broken-seeds"]),
@@ -83,12 +84,12 @@ fn a_property_that_excused_seeds_have_broken_is_not_held() {
     );
     assert_eq!(check(&row, "invariant/election-safety")["result"], "held");
 
-    let report = text(&directory, "run s.toml --junit junit.xml --report report.html", 0);
+    let report = text(&directory, "run s.toml --junit junit.xml --report report.html", 4);
     let counts = format!("assumption exceeded in {seeds}");
-    assert_has(&report, &[&format!("{counts} broke leader-completeness"), "check.beyond-assumptions=true"]);
+    assert_has(&report, &[&format!("{counts} of 12 broke leader-completeness"), "check.beyond-assumptions=true"]);
     let read = |name| fs::read_to_string(directory.join(name)).expect("it was written");
     assert_has(&read("junit.xml"), &[&format!("<skipped message=\"broken in {seeds} seeds that exceeded")]);
-    assert_has(&read("report.html"), &[&format!("{counts}, broke leader-completeness")]);
+    assert_has(&read("report.html"), &[&format!("{counts} of 12, broke leader-completeness")]);
 }
 
 #[test]

@@ -22,13 +22,17 @@ fn with(name: &str, bound: &str) -> std::path::PathBuf {
 fn a_share_counts_the_seeds_that_meet_the_bound_on_their_own() {
     let each = row(&with("each", "failover <= 200ms"), "run s.toml");
     let within = each["outcomes"]["passed"].as_u64().expect("a count");
-    assert!((10..36).contains(&within) && each["violations"][0]["signature"] == "liveness/bound", "{each}");
+    assert!((10..32).contains(&within) && each["violations"][0]["signature"] == "liveness/bound", "{each}");
     let sample = format!("{within} of 40 seeds");
-    let met = with("met", &format!("failover <= 200ms in {}%", within * 100 / 40));
+    for share in [within * 100 / 40 - 5, within * 100 / 40 + 5] {
+        let close = with("close", &format!("failover <= 200ms in {share}%"));
+        assert_has(&text(&close, "run s.toml", 3), &["undecided: liveness/share", &sample, "at this rate, about"]);
+    }
+    let met = with("met", &format!("failover <= 200ms in {}%", within * 100 / 40 - 20));
     assert_has(&text(&met, "run s.toml", 0), &["checked", &sample]);
     assert_eq!(check(&row(&met, "run s.toml"), "liveness/share")["result"], "held");
 
-    let missed = with("missed", &format!("failover <= 200ms in {}%", within * 100 / 40 + 1));
+    let missed = with("missed", &format!("failover <= 200ms in {}%", within * 100 / 40 + 20));
     assert_has(&text(&missed, "run s.toml --report=r.html --junit=j.xml", 1), &["violated: liveness/share", &sample]);
     let result = row(&missed, "run s.toml");
     assert_eq!(
@@ -45,7 +49,7 @@ fn a_share_counts_the_seeds_that_meet_the_bound_on_their_own() {
 #[test]
 fn a_sample_that_is_too_small_confirms_nothing() {
     let directory = with("small", "failover <= 1s in 95%");
-    assert_has(&text(&directory, "run s.toml", 4), &["40 seeds cannot show", "run at least 59 seeds"]);
+    assert_has(&text(&directory, "run s.toml", 3), &["40 of 40 seeds", "run at least 59 seeds"]);
     assert_eq!(check(&row(&directory, "run s.toml"), "liveness/share")["result"], "not-checked");
     text(&directory, "run s.toml --seeds=0..70", 0);
     let absent = with("absent", "keys-moved <= 1");
@@ -84,6 +88,7 @@ fn ticks_give_the_median_and_the_tail_of_a_real_etcd() {
 fn seeds_that_end_during_the_wait_confirm_nothing() {
     for (figure, limit, end) in [("outage", "300ms", "1100ms"), ("failover", "260ms", "1240ms")] {
         let directory = with("cut-short", &format!("{figure} <= {limit} in 90%"));
-        assert_has(&text(&directory, &format!("run s.toml --duration={end}"), 4), &["which ended during that wait"]);
+        let result = row(&directory, &format!("run s.toml --duration={end}"));
+        assert!(result["ok"] == false && result.to_string().contains("which ended during that wait"), "{result}");
     }
 }

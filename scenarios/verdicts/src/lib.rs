@@ -6,6 +6,7 @@
 //! | module | question |
 //! |---|---|
 //! | [`result`] | Has a scenario or a saved case passed? |
+//! | [`share`] | Do enough seeds meet a bound? |
 //! | [`controls`] | Does the verdict of a run of programs stand? |
 //! | [`necessity`], [`delta`] | Which faults does a failure need? |
 //! | [`classes`] | Are two failures with one symptom different defects? |
@@ -26,6 +27,7 @@ pub mod result;
 #[cfg(test)]
 #[path = "../../../sim/tests/scale.rs"]
 mod scale;
+pub mod share;
 pub mod suite;
 pub mod trials;
 

@@ -87,6 +87,7 @@ pub(crate) fn plan(nodes: usize, duration: Span) -> Plan {
         check: CheckPlan { linearizable: true, at_once: false, invariants: None, states: 1, bytes: 1 },
         limits: Limits { events: u64::MAX, pending: u64::MAX, instant: u64::MAX },
         states: false,
+        restores_quorum: true,
         fork: None,
     }
 }

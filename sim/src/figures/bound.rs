@@ -11,12 +11,6 @@ use crate::plan::safeguards::{FIGURE_BOUNDS, MAX_LATENCY, MAX_OUTAGE};
 use crate::run::Violation;
 use crate::time::{Instant, Ppm, Span};
 
-const MILLION: u64 = 1_000_000;
-
-/// A sample can show a share if a system that only just has it would pass every seed in at most
-/// one of this many samples. That is a confidence of 95%.
-const ODDS: u128 = 20;
-
 /// A bound on a figure.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Bound {
@@ -108,29 +102,6 @@ impl Bound {
     /// Returns whether a run meets it, unless the run lacks the figure.
     pub fn judge(&self, figures: &Figures) -> Option<Compliance> {
         self.worst(figures).map(|(compliance, ..)| compliance)
-    }
-
-    /// Returns the fewest seeds that can show its share.
-    pub fn smallest_sample(&self) -> u64 {
-        const ONE: u128 = 1 << 60;
-        let Some(share) = self.share else { return 1 };
-        // The probabilities that 1, 2, 4, … seeds all meet the bound.
-        let first = ONE * u128::from(share.parts()) / u128::from(MILLION);
-        let powers = Vec::from_iter(std::iter::successors(Some(first), |power| Some(power * power / ONE)).take(32));
-        let (mut too_few, mut probability) = (0, ONE);
-        for (bit, power) in powers.into_iter().enumerate().rev() {
-            if probability * power / ONE * ODDS > ONE {
-                (too_few, probability) = (too_few + (1 << bit), probability * power / ONE);
-            }
-        }
-        too_few + 1
-    }
-
-    /// Returns whether so many misses break its share, even if the sample still grew to the
-    /// smallest one that can show it.
-    pub fn is_broken_by(&self, misses: u64, seeds: u64) -> bool {
-        let allowed = MILLION - self.share.map_or(MILLION, |share| share.parts().into());
-        u128::from(misses) * u128::from(MILLION) > u128::from(allowed) * u128::from(seeds.max(self.smallest_sample()))
     }
 }
 

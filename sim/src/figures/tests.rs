@@ -34,20 +34,6 @@ fn an_unfinished_wait_can_miss_an_upper_bound_but_not_meet_it() {
 }
 
 #[test]
-fn the_smallest_sample_is_that_of_a_confidence_of_95_percent() {
-    // Each is ln 0.05 / ln share, rounded up.
-    let smallest = |share| bound(&format!("lag <= 0 in {share}")).smallest_sample();
-    assert_eq!(["1%", "50%", "90%", "95%", "99%", "99.9%", "100%"].map(smallest), [1, 5, 29, 59, 299, 2_995, 1]);
-}
-
-#[test]
-fn a_small_sample_breaks_a_share_only_if_more_seeds_could_not_repair_it() {
-    let bound = bound("lag <= 0 in 99%");
-    let samples = [(2, 10), (3, 10), (3, 300), (4, 300)];
-    assert_eq!(samples.map(|(misses, seeds)| bound.is_broken_by(misses, seeds)), [false, true, false, true]);
-}
-
-#[test]
 fn malformed_bounds_and_unknown_figures_are_rejected() {
     for text in
         ["lag < 1", "lag <= 1s", "outage <= 5", "ops/s >= 1.2345", "lag <= 1 in 0%", "lag <= 1 in most", "lag <="]

@@ -183,6 +183,14 @@ impl Plan {
         self.clients.mix.get(BEYOND_ASSUMPTIONS) == Some(&Value::Flag(true))
     }
 
+    /// Returns the plan with `beyond-assumptions`.
+    #[doc(hidden)]
+    pub fn beyond_assumptions(&self) -> Plan {
+        let mut plan = self.clone();
+        plan.clients.mix.set(BEYOND_ASSUMPTIONS, Value::Flag(true));
+        plan
+    }
+
     /// Returns the plan without `beyond-assumptions`.
     #[doc(hidden)]
     pub fn within_assumptions(&self) -> Plan {

@@ -44,6 +44,8 @@ pub struct Plan {
     pub faults: Vec<PlannedFault>,
     /// The end of the faults, if they end.
     pub heal: Option<Heal>,
+    /// Whether the heal ends permanent faults that leave no quorum. Generated faults rely on that.
+    pub restores_quorum: bool,
     /// The checks.
     pub check: CheckPlan,
     /// Limits on the cost of the run.
@@ -205,6 +207,7 @@ impl Plan {
             },
             faults: Vec::new(),
             heal: None,
+            restores_quorum: true,
             check: CheckPlan::from_args(&Args::defaults(CHECK)),
             limits: Limits::from_args(&Args::defaults(LIMITS)),
             states: false,

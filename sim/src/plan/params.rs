@@ -186,6 +186,13 @@ pub static HEAL: &[Param] = &[
         default: DefaultValue::Absent,
         doc: "replaces the recovery bound; `within` is then only the time until the first check of a recovered cluster",
     },
+    Param {
+        name: "restore-quorum",
+        shape: Shape::Flag,
+        default: DefaultValue::Absent,
+        doc: "whether the heal also ends permanent faults, beginning with the latest, until the healthy nodes are a \
+             quorum; by default it does so only for generated faults, in a file that states no permanent one",
+    },
 ];
 
 /// `[check]`.
@@ -286,7 +293,8 @@ pub static LIMITS: &[Param] = &[
         name: "events",
         shape: Shape::Count(1, u64::MAX),
         default: DefaultValue::Value(Literal::Count(50_000_000)),
-        doc: "the maximum number of events in a run; beyond it the run is inconclusive",
+        doc: "the maximum number of events in a run, and of the times that faults find no target; beyond it the run is \
+             inconclusive",
     },
     Param {
         name: "pending",

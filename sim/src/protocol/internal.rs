@@ -26,7 +26,7 @@ pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,
 };
 pub use crate::outcome::DroppedCommand;
-pub use crate::outcome::{Abort, ClockSuspect, Diagnosis, Outcome, Sighting};
+pub use crate::outcome::{Abort, ClockSuspect, Diagnosis, ExcusedViolation, Outcome, Sighting};
 pub use crate::properties::{
     PROPERTY_CHECKS, PropertyEvent, PropertyKind, PropertyState, PropertySummary, split_property,
 };

@@ -95,7 +95,6 @@ pub struct ProtocolType {
     #[doc(hidden)]
     pub messages: &'static [&'static str],
     /// Whether `messages` is known to be complete.
-    #[doc(hidden)]
     pub lists_all_messages: bool,
     #[doc(hidden)]
     pub node_names: node_names::NodeNames,
@@ -126,8 +125,9 @@ pub struct ProtocolType {
     pub workloads: Vec<WorkloadType>,
     #[doc(hidden)]
     pub hunt: internal::HuntProfile,
+    /// Whether the builder was given no fault model.
+    pub has_default_fault_model: bool,
     /// Whether clients run on machines of their own.
-    #[doc(hidden)]
     pub hosted: bool,
     /// The targets that select among a node kind, such as `random(agent)`.
     selectors: Vec<String>,
@@ -172,6 +172,7 @@ impl ProtocolType {
             seed_param: None,
             check_obstacles: Vec::new(),
             hunt: internal::HuntProfile::default(),
+            has_default_fault_model: false,
             hosted: false,
             selectors: Vec::new(),
             kinds: Vec::new(),

@@ -16,6 +16,7 @@ use crate::plan::Plan;
 use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
 use crate::spec::Spec;
+use crate::swarm::FaultModel;
 use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
 use crate::world::{Blueprint, Continuation, NodeType, Watch, isolation};
@@ -98,6 +99,7 @@ impl<S: Service> Recipe<S> {
             protocol.selectors.extend(kinds::SELECTORS.iter().map(|selector| format!("{selector}({})", kind.name)));
         }
         protocol.check = kinds::with_size_check(self.kinds.clone(), protocol.check);
+        protocol.has_default_fault_model = self.fault_model.is_none();
         protocol.kinds.clone_from(&self.kinds);
         protocol.runner = Some(Box::new(self));
         protocol
@@ -140,9 +142,9 @@ impl<S: Service> Recipe<S> {
             config
         });
         let kinds = &kinds::assign(&self.kinds, args, plan.nodes);
-        let model = self.fault_model.as_ref().map(|model| model(args, plan));
+        let model = self.fault_model.as_ref().map_or_else(FaultModel::default, |model| model(args, plan));
         run(Blueprint {
-            model: model.as_ref(),
+            model: Some(&model),
             plan,
             nodes: self.nodes,
             config: &*config,

@@ -180,8 +180,9 @@ fn ended(mut tested: Tested) -> Tested {
     tested.seeds.asked = tested.seeds.ran;
     if tested.outcome == Outcome::Unfinished {
         // It has no failure, and the scenario's own seeds have supplied the evidence.
-        let has_inconclusive_run = tested.inconclusive.is_some();
-        tested.outcome = Outcome::of(Facts { has_inconclusive_run, has_valid_run: true, ..Facts::default() });
+        let (has_inconclusive_run, has_stated_excess) = (tested.inconclusive.is_some(), tested.excess.is_some());
+        tested.outcome =
+            Outcome::of(Facts { has_inconclusive_run, has_stated_excess, has_valid_run: true, ..Facts::default() });
     }
     tested
 }
@@ -197,6 +198,7 @@ fn join(known: &mut Tested, later: Tested) {
     if later.outcome.exit().or(known.outcome.exit()) != known.outcome.exit() {
         known.outcome = later.outcome;
     }
+    known.excess = known.excess.take().or(later.excess);
     for found in later.violations {
         let same = |other: &&mut Found| other.signature == found.signature && other.side == found.side;
         match known.violations.iter_mut().find(same) {

@@ -193,14 +193,18 @@ fn something(tested: &Tested) -> Option<Status> {
         return Some(Status::Broken(without_run(format!("nothing tested: {}", gaps.join("; ")))));
     }
     let nothing = tested.outcome == Outcome::NothingTested && tested.unmet.is_empty();
-    nothing.then(|| {
-        Status::Broken(without_run(
-            "every seed exceeded the fault model, was inconclusive or completed no operation".to_owned(),
-        ))
-    })
+    nothing.then(|| Status::Broken(without_run("no seed completed an operation".to_owned())))
 }
 
 fn decided(tested: &Tested) -> Option<Status> {
+    if let Some(notice) = tested.exceeded.as_ref().filter(|_| tested.outcome == Outcome::AssumptionExceeded) {
+        let (seed, why) = tested.excess.as_ref().map_or((notice.first, &notice.why), |run| (run.seed, &run.why));
+        let reproduce = tested.excess.as_ref().map(|run| run.reproduce.clone());
+        let message = format!("assumption exceeded in {}; in seed {seed}, {why}", counted(notice.seeds, "seed"));
+        return Some(Status::Broken(Failure { reproduce, ..without_run(message) }));
+    } else if let Some(share) = tested.undecided.first() {
+        return Some(Status::Unknown(format!("undecided: {}; {}", share.reason, share.remedy)));
+    }
     let notices = [("inconclusive", &tested.inconclusive), ("faults exceed the fault model", &tested.exceeded)];
     // An undecided run does not matter if another run caught the expected violation.
     let matters = tested.outcome != Outcome::Caught;

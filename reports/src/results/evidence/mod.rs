@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use shaketable_sim::protocol::internal::{
     EvidenceCounter as Counter, Remark, RemarkClass, TESTS_BEFORE_FAULTS, split_property,
 };
-use shaketable_sim::run::{Coverage, NeverStruck};
+use shaketable_sim::run::Coverage;
 
 use super::properties::PropertyResult;
 use crate::text::{Tint, counted, grouped};
@@ -40,19 +40,7 @@ impl Gap {
     }
 }
 
-/// The key of the counter that marks a fault as required.
-fn required_key(number: usize) -> String {
-    format!("evidence\trequires-fault-{number}")
-}
-
 impl Evidence<'_> {
-    /// Marks those of the faults that no run has injected whose absence prevents a pass.
-    pub fn require_faults(sum: &mut Coverage, is_required: &dyn Fn(&NeverStruck) -> bool) {
-        for fault in sum.never_struck.iter().filter(|fault| is_required(fault)) {
-            sum.milestones.insert(required_key(fault.number).into(), 1);
-        }
-    }
-
     /// Returns whether the result is *nothing tested*, unless there is a violation.
     pub fn is_insufficient(self) -> bool {
         !self.decisive_gaps().is_empty()

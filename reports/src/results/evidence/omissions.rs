@@ -5,7 +5,7 @@ use shaketable_sim::protocol::internal::{EvidenceCounter as Counter, Remark, Rem
 use shaketable_sim::run::{NeverStruck, Obstacle};
 use shaketable_sim::sort::CompactSort;
 
-use super::{Evidence, Gap, UNINJECTED_FAULT, required_key};
+use super::{Evidence, Gap, UNINJECTED_FAULT};
 use crate::text::{counted, grouped, visible};
 
 const EXEMPT: &str = "exempt-recovery";
@@ -25,8 +25,7 @@ fn fate(fault: &NeverStruck, if_absent: &'static str) -> &'static str {
 
 impl Evidence<'_> {
     pub(super) fn uninjected_fault(self) -> Option<Gap> {
-        let is_required = |fault: &&NeverStruck| self.0.milestones.contains_key(required_key(fault.number).as_str());
-        let fault = self.0.never_struck.iter().find(is_required)?;
+        let fault = self.0.never_struck.first().filter(|_| self.has(Counter::RequiresEveryFault))?;
         let what = fate(fault, "was never injected");
         Some(Gap {
             kind: UNINJECTED_FAULT.to_owned(),

@@ -33,7 +33,7 @@ pub fn hunt_closing_text(hunted: &Hunted, details: &HuntDetails, pages: &[&str],
     let first = |has_problem: fn(&&HuntedScenario) -> bool| hunted.grounds.iter().find(has_problem);
     let mut troubled = Vec::from_iter(first(|it| it.wavering.is_some()));
     troubled.extend(first(|it| it.inconclusive.is_some()));
-    troubled.extend(first(|it| it.exceeded.is_some() && it.lacks_evidence()));
+    troubled.extend(first(|it| it.excess.is_some() || (it.exceeded.is_some() && it.lacks_evidence())));
     for scenario in hunted.grounds.iter().filter(|scenario| troubled.contains(scenario)) {
         let mut scenario = scenario.clone();
         scenario.inconclusive.iter_mut().for_each(|notice| notice.why = shortened(&notice.why));

@@ -18,6 +18,7 @@ fn ground() -> HuntedScenario {
         timed: 1_024,
         busy: Span::secs(8),
         exceeded: None,
+        excess: None,
         inconclusive: None,
         wavering: None,
     }

@@ -75,7 +75,7 @@ pub(super) fn grounds(
             },
             reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
         };
-        let mut coverage = lane.judged_coverage(scenario, state.runs());
+        let mut coverage = lane.judged_coverage(scenario);
         lane.add_progress(scenario, shard, run_time(scenario, *clock, threads), &mut coverage);
         for shard in stopped_shards {
             let reason = format!("shard {shard} was stopped before the end of its budget");
@@ -94,6 +94,7 @@ pub(super) fn grounds(
             timed: clock.runs,
             busy: span(clock.busy),
             exceeded: notice(&lane.exceeded),
+            excess: lane.excess.clone(),
             inconclusive: notice(&lane.inconclusive),
             wavering: lane.wavering.as_ref().map(wavering),
         }

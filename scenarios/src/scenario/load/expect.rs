@@ -44,7 +44,7 @@ impl Parser<'_> {
             (Value::Table(violation), Some(raw)) => self.violation(sections, protocol?, raw, violation, seeds?)?,
             _ => (Expected::Pass, seeds?.unwrap_or(0..SEEDS)),
         };
-        let every_fault_strikes = args.get("every-fault-strikes") == Some(&Value::Flag(true));
+        let every_fault_strikes = args.get("every-fault-strikes") != Some(&Value::Flag(false));
         // A saved case has one run, and an expected violation ends the sweep early.
         let requires_evidence = !sections.is_saved_case && matches!(verdict, Expected::Pass);
         Some((Expect { verdict, reach, every_fault_strikes, requires_evidence }, seeds))

@@ -23,6 +23,7 @@ use crate::programs::keys::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
 
 #[cfg(feature = "programs")]
+mod assumptions;
 mod compose;
 mod diagnostics;
 mod expect;
@@ -132,6 +133,7 @@ impl Parser<'_> {
         let recorded = self.recorded(expected.as_ref().map(|(_, seeds)| seeds));
         let ((protocol, bug), mut plan) = (what?, plan?);
         plan.faults = faults;
+        assumptions::complete(&sections, protocol, &mut plan);
         self.observations(&sections, protocol, &mut plan);
         let workload = workload?;
         let script = sections.script(workload);

@@ -59,6 +59,7 @@ impl Sections {
             clients,
             faults: Vec::new(),
             heal: self.heal.as_ref().map(Heal::from_args),
+            restores_quorum: true,
             check: CheckPlan::from_args(&self.check),
             limits: Limits::from_args(&self.limits),
             states: false,

@@ -6,6 +6,7 @@ use std::fmt::Write;
 
 use shaketable_sim::faults::{InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::Seed;
 
 use crate::registry::Bug;
@@ -89,7 +90,9 @@ pub(crate) fn case_body(
 /// Writes all values of a scenario but its faults, as its cases state them.
 pub(super) fn render_settings(scenario: &Scenario) -> String {
     let mut text = String::new();
-    settings(&mut text, scenario, Seed(0), false);
+    // A case has its own faults, so it does not follow a key that depends on those of the scenario.
+    let plan = Plan { restores_quorum: true, faults: Vec::new(), ..scenario.plan.clone() };
+    settings(&mut text, &Scenario { plan, ..scenario.clone() }, Seed(0), false);
     table(&mut text, "expect", &scenario.bounds());
     text
 }

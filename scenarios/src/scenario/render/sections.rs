@@ -10,6 +10,7 @@ use shaketable_sim::time::{Instant, Span};
 use crate::guard::HostLimits;
 use crate::programs::keys::CLIENT_COMMAND;
 use crate::scenario::Scenario;
+use crate::scenario::tables::RESTORE_QUORUM;
 
 /// Returns an instant as files write it: the time since the start of the run.
 pub(super) fn since_start(at: Instant) -> Span {
@@ -27,8 +28,9 @@ pub(super) fn sections(scenario: &Scenario, keeps_workload: bool) -> Vec<(&'stat
         disk,
         clock,
         clients,
-        faults: _,
+        faults,
         heal,
+        restores_quorum,
         check,
         limits,
         states: _,
@@ -40,7 +42,11 @@ pub(super) fn sections(scenario: &Scenario, keeps_workload: bool) -> Vec<(&'stat
         ("clock", clock_args(clock)),
         ("clients", client_args(clients, scripted && !keeps_workload && !scenario.protocol.hosted)),
     ];
-    sections.extend(heal.iter().map(|heal| ("heal", heal_args(heal))));
+    let mut heal_keys = heal.as_ref().map(heal_args);
+    if let Some(keys) = heal_keys.as_mut().filter(|_| !restores_quorum || faults.iter().any(|it| it.permanent)) {
+        keys.set(RESTORE_QUORUM, Value::Flag(*restores_quorum));
+    }
+    sections.extend(heal_keys.map(|keys| ("heal", keys)));
     // A file has either a level or `linearizable`, which disables the check of any level.
     let has_level = plan.level().is_some_and(|level| check.linearizable || level == EVENTUAL);
     let mut check = check_args(check);

@@ -1,5 +1,6 @@
 //! Takes the result of a run: checks it, saves its failure, and counts it.
 
+use shaketable_reports::Excess;
 use shaketable_sim::run::Verdict;
 
 use super::known_failures::has_violated;
@@ -11,10 +12,19 @@ use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::registry::Diagnosis;
 use crate::runtime::Cancelled;
+use crate::scenario::Scenario;
+use crate::sweep::case_store::Cases;
+use crate::sweep::excess::ExcessRun;
 use crate::sweep::single_seed::count_skipped_faults;
 
 pub(super) fn count_doubt(known: &mut Option<Doubt>, seed: u64, why: &str) {
     known.get_or_insert_with(|| Doubt { runs: 0, first: seed, why: why.to_owned() }).runs += 1;
+}
+
+/// Saves an [`ExcessRun`] apart from the findings, because the next start checks their cases again.
+fn save_excess(stated: &Scenario, ran: &Scenario, attempt: &Attempt, cases: &Cases) -> Option<Excess> {
+    let mut cases = Cases::new(&cases.folder.join("beyond-assumptions"), cases.render, cases.tables);
+    Some(ExcessRun::save(stated, ran, attempt, &mut cases)?.report((&ran.path, ran.strategy), &mut cases))
 }
 
 impl<'a> Hunt<'a> {
@@ -110,7 +120,11 @@ impl<'a> Hunt<'a> {
                     self.scenarios[one.lane].untested_values().iter().for_each(|gap| gap.add_to(&mut lane.coverage));
                 }
                 Verdict::Violation(_) => met_before = Some(self.count_violation(one, &attempt)),
-                Verdict::AssumptionExceeded(proof) => count_doubt(&mut lane.exceeded, seed, proof),
+                Verdict::AssumptionExceeded(proof) => {
+                    count_doubt(&mut lane.exceeded, seed, proof);
+                    let save = || save_excess(&self.scenarios[one.lane], &one.scenario, &attempt, self.cases);
+                    lane.excess = lane.excess.take().or_else(save);
+                }
                 Verdict::Inconclusive(budget) => count_doubt(&mut lane.inconclusive, seed, budget),
             }
         } else {

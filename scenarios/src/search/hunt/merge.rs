@@ -239,6 +239,7 @@ impl Lane {
         self.simulated = self.simulated.saturating_add(other.simulated);
         self.coverage.add(&other.coverage);
         merge_doubts(&mut self.exceeded, other.exceeded);
+        self.excess = self.excess.take().into_iter().chain(other.excess).min_by_key(|run| run.seed);
         merge_doubts(&mut self.inconclusive, other.inconclusive);
         match (&mut self.wavering, other.wavering) {
             (Some(own), other) => own.runs += other.map_or(0, |other| other.runs),

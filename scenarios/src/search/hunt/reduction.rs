@@ -183,6 +183,7 @@ impl Hunt<'_> {
             abort: None,
             missed_requirement: false,
             cause: None,
+            excused: None,
             restore: Restore::Unchecked,
             dropped_commands: Vec::new(),
             waits: None,

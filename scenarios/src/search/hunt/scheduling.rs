@@ -78,9 +78,8 @@ impl Lane {
         (self.classes.failing(), self.patterns.has_suspects())
     }
 
-    /// Returns the coverage, with the evidence that a pass requires. The budget may end during a
-    /// scenario's first turn, which is then only a sample, unless no other scenario has run.
-    pub(crate) fn judged_coverage(&self, scenario: &Scenario, all_runs: u64) -> Coverage {
+    /// Returns the coverage, with the evidence that a pass requires.
+    pub(crate) fn judged_coverage(&self, scenario: &Scenario) -> Coverage {
         let mut coverage = self.coverage.clone();
         if self.runs == 0 {
             let remedy = "resume the hunt with a larger budget";
@@ -102,10 +101,7 @@ impl Lane {
             Remark::new(RemarkClass::Gap, "untested-bound", &reason, "check it with `run`").add_to(&mut coverage);
         }
         if let Some(requirements) = Requirements::of(scenario) {
-            // With the stated faults, these are the runs of a sweep, and need the same evidence.
-            let is_short_sweep =
-                scenario.strategy == Strategy::File && self.runs < scenario.seeds.end - scenario.seeds.start;
-            requirements.mark(is_short_sweep || self.runs < TURN.min(all_runs), &mut coverage);
+            requirements.mark(&mut coverage);
         }
         coverage
     }

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports as reports;
+use shaketable_reports::Excess;
 use shaketable_sim::run::Coverage;
 use shaketable_verdicts::classes::{Classes, Needs, Tally};
 
@@ -89,6 +90,9 @@ pub(crate) struct Lane {
     pub(crate) coverage: Coverage,
     /// Runs with more faults than the protocol tolerates.
     pub(crate) exceeded: Option<Doubt>,
+    /// The first of those in which a stated fault has broken a property.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) excess: Option<Excess>,
     /// Runs that exhausted a budget.
     pub(crate) inconclusive: Option<Doubt>,
     /// Runs that differed when they were repeated.

@@ -53,6 +53,12 @@ pub struct Facts {
     pub has_seeds_left: bool,
     /// A run has no verdict.
     pub has_inconclusive_run: bool,
+    /// The seeds neither show nor refute a bound on a share of them.
+    pub has_undecided_share: bool,
+    /// A run has exceeded the fault model, or has lost its quorum.
+    pub has_excused_run: bool,
+    /// A stated fault outside the fault model has broken a property in such a run.
+    pub has_stated_excess: bool,
     /// A run has exercised the system within its fault model.
     pub has_valid_run: bool,
     /// The runs together lack something that a pass requires, such as a stated fault.
@@ -64,6 +70,7 @@ impl From<RunVerdict> for Facts {
         Facts {
             has_violation: verdict == RunVerdict::Violation,
             has_inconclusive_run: verdict == RunVerdict::Inconclusive,
+            has_excused_run: verdict == RunVerdict::AssumptionExceeded,
             has_valid_run: matches!(verdict, RunVerdict::Pass | RunVerdict::Violation),
             ..Facts::default()
         }
@@ -79,6 +86,8 @@ pub enum Outcome {
     Caught,
     /// The evidence does not suffice.
     NothingTested,
+    /// A stated fault outside the fault model has broken a property, or no run stayed within it.
+    AssumptionExceeded,
     /// A limit has prevented a result.
     Inconclusive,
     /// The expected violation has not occurred.
@@ -103,9 +112,11 @@ pub fn judge(facts: Facts) -> Outcome {
         Facts { is_aborted: true, .. } => Outcome::Inconclusive,
         Facts { expected: Some(Expected::Missed), .. } => Outcome::Missed,
         Facts { has_seeds_left: true, expected: None | Some(Expected::Pending), .. } => Outcome::Unfinished,
-        Facts { has_inconclusive_run: true, .. } | Facts { expected: Some(Expected::Pending), .. } => {
-            Outcome::Inconclusive
-        }
+        Facts { has_inconclusive_run: true, .. }
+        | Facts { has_undecided_share: true, .. }
+        | Facts { expected: Some(Expected::Pending), .. } => Outcome::Inconclusive,
+        Facts { has_stated_excess: true, expected: None, .. }
+        | Facts { has_excused_run: true, has_valid_run: false, expected: None, .. } => Outcome::AssumptionExceeded,
         Facts { has_gap: true, .. } => Outcome::NothingTested,
         // The violation is evidence itself, even if no operation has completed.
         Facts { expected: Some(Expected::Caught), .. } => Outcome::Caught,

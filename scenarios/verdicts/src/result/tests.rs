@@ -7,7 +7,7 @@ const VERDICTS: [RunVerdict; 4] =
     [RunVerdict::Pass, RunVerdict::Violation, RunVerdict::Inconclusive, RunVerdict::AssumptionExceeded];
 
 fn all_facts() -> impl Iterator<Item = Facts> {
-    sequences(&[false, true], 8).flat_map(|flags| {
+    sequences(&[false, true], 11).flat_map(|flags| {
         [None, Some(Expected::Caught), Some(Expected::Pending), Some(Expected::Missed)].map(|expected| Facts {
             expected,
             is_nondeterministic: flags[0],
@@ -18,6 +18,9 @@ fn all_facts() -> impl Iterator<Item = Facts> {
             has_inconclusive_run: flags[5],
             has_valid_run: flags[6],
             has_gap: flags[7],
+            has_undecided_share: flags[8],
+            has_excused_run: flags[9],
+            has_stated_excess: flags[10],
         })
     })
 }
@@ -38,8 +41,10 @@ fn all_replays() -> impl Iterator<Item = CaseReplay> {
 fn a_good_result_needs_a_valid_run_and_no_doubt() {
     let clean = Facts { has_valid_run: true, ..Facts::default() };
     for facts in all_facts() {
-        assert_eq!(judge(facts) == Outcome::Passed, facts == clean, "{facts:?}");
-        let rest = Facts { has_violation: false, has_seeds_left: false, has_valid_run: true, ..facts };
+        let valid = Facts { has_excused_run: false, ..facts };
+        assert_eq!(judge(facts) == Outcome::Passed, valid == clean, "{facts:?}");
+        let rest = Facts { has_violation: false, has_stated_excess: false, ..valid };
+        let rest = Facts { has_seeds_left: false, has_valid_run: true, ..rest };
         let is_caught = rest == Facts { expected: Some(Expected::Caught), ..clean };
         assert_eq!(judge(facts) == Outcome::Caught, is_caught, "{facts:?}");
     }
@@ -57,7 +62,7 @@ fn limits_and_gaps_neither_hide_nor_create_a_failure() {
 
 #[test]
 fn a_run_has_one_result_alone_as_a_case_and_beside_passing_scenarios() {
-    let outcomes = [Outcome::Passed, Outcome::Violated, Outcome::Inconclusive, Outcome::NothingTested];
+    let outcomes = [Outcome::Passed, Outcome::Violated, Outcome::Inconclusive, Outcome::AssumptionExceeded];
     assert_eq!(VERDICTS.map(|verdict| judge(verdict.into())), outcomes);
     for replay in all_replays().filter(|one| one.is_faithful && !one.is_nondeterministic && !one.expects_violation) {
         assert_eq!(judge(replay.into()), judge(replay.verdict.into()), "{replay:?}");
@@ -70,7 +75,7 @@ fn a_run_has_one_result_alone_as_a_case_and_beside_passing_scenarios() {
 #[test]
 fn the_order_and_grouping_of_scenarios_do_not_matter() {
     let outcomes = Vec::from_iter(std::collections::BTreeSet::from_iter(all_facts().map(judge)));
-    assert_eq!(outcomes.len(), 9);
+    assert_eq!(outcomes.len(), 10);
     for three in sequences(&outcomes, 3) {
         let grouped = combine([combine([three[2], three[1]], false), three[0]], false);
         assert_eq!(combine(three.clone(), false), grouped);

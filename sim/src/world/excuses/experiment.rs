@@ -11,7 +11,7 @@ use crate::faults::hosted::HOSTED_FAULTS;
 use crate::faults::protocols::PROTOCOL_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
 use crate::figures::check_bounds;
-use crate::outcome::{ClockSuspect, Diagnosis, Outcome};
+use crate::outcome::{ClockSuspect, Diagnosis, ExcusedViolation, Outcome};
 use crate::param::Value;
 use crate::plan::Plan;
 use crate::plan::guarantee::{CONVERGENCE, EVENTUAL};
@@ -33,8 +33,8 @@ pub(in crate::world) struct Attempt<S: Spec> {
     run: Run<S>,
     diagnosis: Diagnosis,
     excuse: Option<Excuse>,
-    /// The signature of the property that has not held, if an assumption may be to blame.
-    broken: Option<String>,
+    /// The property that has not held, if an assumption may be to blame.
+    broken: Option<Box<ExcusedViolation>>,
     /// The panic that ended it, if the caller expects it to pass through. An excuse discards it.
     panic: Option<Box<dyn Any + Send>>,
 }
@@ -46,6 +46,7 @@ impl Core<'_> {
         let was_violated = matches!(verdict, Verdict::Violation(_));
         let is_stalled = self.evidence.is_stalled_without_quorum;
         let has_invariant = self.nodes.as_ref().is_some_and(|nodes| nodes.doc(CONVERGENCE).is_some());
+        let faults = if verdict == Verdict::Pass { Vec::new() } else { self.blamed_faults(excuse.as_ref()) };
         let (mut run, diagnosis) = self.finish(verdict);
         let excuse = excuse.filter(|_| was_violated || !matches!(run.verdict, Verdict::Violation(_)));
         let broken = match &run.verdict {
@@ -62,7 +63,20 @@ impl Core<'_> {
             }),
             _ => None,
         };
+        let broken = broken.map(|signature| Box::new(ExcusedViolation { signature, faults }));
         Attempt { run, diagnosis, excuse, broken, panic }
+    }
+
+    /// Returns the planned faults that an excuse blames. The checks of a history have no excuse,
+    /// and give up only because of permanent faults.
+    fn blamed_faults(&self, excuse: Option<&Excuse>) -> Vec<PlannedFault> {
+        let planned = &self.plan.faults;
+        let Some(excuse) = excuse else { return planned.iter().filter(|fault| fault.permanent).cloned().collect() };
+        let blamed = |remedy: &Remedy| match *remedy {
+            Remedy::Remove(index) | Remedy::LimitDrift(index, _) => Some(planned[self.injector.origin(index)].clone()),
+            Remedy::LimitBaseDrift(_) => None,
+        };
+        excuse.remedies.iter().filter_map(blamed).collect()
     }
 
     fn verdict_after(
@@ -97,8 +111,9 @@ impl Core<'_> {
 
 impl<S: Spec> Attempt<S> {
     fn into_outcome(mut self) -> Outcome<S> {
-        if let (Verdict::AssumptionExceeded(_), Some(signature)) = (&self.run.verdict, &self.broken) {
-            RunsBy::BrokenProperty.count(signature, &mut self.run.coverage);
+        if let (Verdict::AssumptionExceeded(_), Some(broken)) = (&self.run.verdict, self.broken) {
+            RunsBy::BrokenProperty.count(&broken.signature, &mut self.run.coverage);
+            self.diagnosis.excused = Some(broken);
         }
         self.panic.map_or(Outcome { run: self.run, diagnosis: self.diagnosis }, |panic| panic::resume_unwind(panic))
     }

@@ -1,14 +1,15 @@
 //! The heal, and the nodes that must recover after it.
 //!
 //! - The heal ends every fault in force, except permanent ones.
-//! - Permanent faults stay as long as the core, the healthy and connected nodes, is a quorum.
+//! - With `restore-quorum`, those stay only as long as the core, the healthy and connected nodes,
+//!   is a quorum.
 //! - A permanent delay from time 0 describes the environment, and always stays.
 //!
 //! Without a heal, faults that end now and then by themselves would hide a cluster that has
 //! deadlocked.
 //!
-//! If the core is no quorum, harmful permanent faults are ended in reverse order of injection. They
-//! are evaluated together: otherwise the heal would end one of several cuts around a node, although
+//! To restore a quorum, harmful permanent faults are ended in reverse order of injection. They are
+//! evaluated together: otherwise the heal would end one of several cuts around a node, although
 //! a quorum can work without that node. If all nodes that knew the membership have lost their
 //! disks, the last membership that they knew determines the voters.
 
@@ -66,14 +67,12 @@ impl Core<'_> {
         let passing = self.injector.in_force().filter(|(_, fault, _)| !fault.permanent);
         let passing: Vec<usize> = passing.map(|(index, ..)| index).collect();
         passing.into_iter().for_each(|fault| self.heal_fault(fault));
-        // A quorum must be able to work: permanent faults are ended, the latest first, until one
-        // can.
         let views = self.membership_views();
         self.normal_delay = self.unavoidable_delay();
         let (health, core) = loop {
             let health = self.expected_health();
             let core = self.core(&health);
-            match self.next_to_heal(&health) {
+            match self.next_to_heal(&health).filter(|_| self.plan.restores_quorum) {
                 Some(fault) if views.without_quorum(&core).is_some() || self.lacks_former_quorum(&core) => {
                     self.waits.has_healed_permanent_fault = true;
                     self.heal_fault(fault);
