@@ -181,7 +181,9 @@ impl Remark {
 
     /// Returns whether it is a gap that prevents a pass.
     pub fn prevents_pass(&self) -> bool {
-        [Self::NO_RUNS, Self::UNFINISHED_SHARD, Self::UNTESTED_SUITE, Self::TOO_FEW_SEEDS].contains(&self.kind.as_str())
+        let of_hunts = ["unfinished-list", "excluded-test", "flaky-test", "unfinished-suite"];
+        let others = [Self::NO_RUNS, Self::UNFINISHED_SHARD, Self::UNTESTED_SUITE, Self::TOO_FEW_SEEDS];
+        others.iter().chain(&of_hunts).any(|kind| *kind == self.kind)
     }
 
     /// Creates a remark. The texts must not vary between runs, or each would be listed.

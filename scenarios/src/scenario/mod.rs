@@ -53,8 +53,8 @@ pub(crate) struct Scenario {
     pub(crate) bug: Option<&'static Bug>,
     /// The protocol's own parameters.
     pub(crate) config: Args,
-    /// The user's variables whose values are in `config`.
-    pub(crate) stored_variables: Vec<String>,
+    /// The variables that its Compose files use, although they have no value.
+    pub(crate) unset_variables: Vec<String>,
     /// The simulated world. It leaves out the script, which is in `script`.
     pub(crate) plan: Plan,
     /// The limits that the guard enforces.

@@ -78,7 +78,7 @@ fn only_ruby_sees_a_terminal_and_that_equals_a_native_one() {
 
 #[test]
 fn a_test_that_fails_in_some_seeds_is_flaky_and_not_broken() {
-    for (other, code) in [(OPENS, 0), ("", 3)] {
+    for (other, code) in [(OPENS, 4), ("", 3)] {
         let project = project("coin", &[&format!("t tosses '{COIN}'"), other]);
         file(&project.0, "s.toml", SUITE);
         let mut runs =

@@ -154,7 +154,7 @@ impl Parser<'_> {
             runtime: self.runtime,
             bug,
             config: sections.config,
-            stored_variables: Vec::new(),
+            unset_variables: Vec::new(),
             plan,
             host_limits: HostLimits::from_args(&sections.limits),
             workload,

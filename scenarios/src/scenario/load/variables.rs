@@ -25,7 +25,7 @@ pub(super) struct Variables {
 impl Variables {
     /// Puts the references of `masked`, its `[program]`, back into a scenario.
     pub(super) fn apply(self, scenario: &mut Scenario, masked: Option<&Raw>) {
-        scenario.stored_variables = self.unset;
+        scenario.unset_variables = self.unset;
         if let Some((masked, revealed)) = masked.zip(self.revealed.as_ref()) {
             scenario.config = mask(&scenario.config, masked, revealed);
         }
@@ -54,8 +54,6 @@ fn referred_variables(_: &str) -> BTreeSet<String> {
 }
 
 impl Scenario {
-    pub(crate) fn warn_of_stored_variables(&self) {}
-
     fn variables(&self) -> BTreeSet<String> {
         referred_variables(&self.config.to_string())
     }
@@ -79,7 +77,7 @@ impl Scenario {
                 case.display()
             )
         };
-        let errors = String::from_iter(self.stored_variables.iter().filter(|name| lost.contains(*name)).map(error));
+        let errors = String::from_iter(self.unset_variables.iter().filter(|name| lost.contains(*name)).map(error));
         if errors.is_empty() { Ok(()) } else { Err(errors) }
     }
 }

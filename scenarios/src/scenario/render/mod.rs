@@ -82,7 +82,6 @@ pub(crate) fn case_body(
     faults: &[InjectedFault],
     keeps_workload: bool,
 ) {
-    scenario.warn_of_stored_variables();
     settings(text, scenario, seed, keeps_workload);
     faults.iter().for_each(|applied| fault(text, scenario, applied));
 }
