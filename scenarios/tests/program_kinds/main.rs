@@ -8,6 +8,8 @@
 mod common;
 #[path = "../programs/compiler.rs"]
 mod compiler;
+#[path = "../programs/exit_codes.rs"]
+mod exit_codes;
 mod kinds;
 #[allow(dead_code)] // The second tier uses the rest.
 #[path = "../programs/project.rs"]
