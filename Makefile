@@ -27,7 +27,7 @@ acceptance: ## Run the second tier of tests with the release build. Example: ONL
 doc: ## Build the API documentation, with private items and the protocols' overviews.
 	RUSTDOCFLAGS="-D warnings --cfg internal_docs" cargo doc --workspace --no-deps --document-private-items --quiet
 
-api: ## Compare the public API with every release. Needs Rust 1.95 and Python 3.11.
+api: ## Build and test the examples and the template of the last release, unchanged.
 	.ci/api
 
 binary: ## Build target/release/shaketable.
@@ -44,7 +44,7 @@ dist: ## Package a static binary as a tarball, a Debian package and a Python whe
 
 ##@ Long checks
 .PHONY: ci checked samples demo hunt verdicts mutants fuzz programs harnesses clock-steps suites check-ext4
-.PHONY: instructions viewer portability dist-test scale-test
+.PHONY: instructions script-tests viewer portability dist-test scale-test
 
 ci: ## Run every step of CI, including the nightly ones. It skips those that have passed with the same inputs.
 	bash .ci/run --all
@@ -88,6 +88,11 @@ check-ext4: ## Compare the durability model with ext4 on a loop device. Needs ro
 
 instructions: ## Compare instruction counts with the recorded figures, and report code size. Needs valgrind.
 	.ci/instructions
+
+script-tests: ## Test the Python scripts of CI and of the benchmarks. Needs Python 3.11.
+	cd .ci && python3 -B -m unittest discover --quiet -s bench
+	cd .ci && python3 -B -m unittest discover --quiet -s bench/benchmark/etcd
+	cd .ci && python3 -B -m unittest --quiet pipeline.selftest
 
 viewer: ## Type-check and lint the HTML viewer, and test it in a browser. Needs Node.js and Chromium.
 	bash .ci/viewer

@@ -27,7 +27,7 @@ OWN_FILES = {
     "recipes": (".ci/try-recipes",),
     "verdicts": (".ci/verdicts",),
     "metrics": (".ci/metrics",),
-    "lint": (".ci/api", ".ci/api_guard/**"),
+    "api": (".ci/api", ".ci/released-examples.tar.xz"),
     "lint-scripts": (".ci/lint-scripts",),
 }
 EVERYTHING = (".",)
@@ -89,8 +89,8 @@ STEPS = [
     # In the build directory of the tests, it would make them wait for its lock.
     Step(
         "lint",
-        "CARGO_TARGET_DIR=$PWD/target/lint make --keep-going lint doc api",
-        inputs=everything_except(own="lint"),
+        "CARGO_TARGET_DIR=$PWD/target/lint make --keep-going lint doc",
+        inputs=everything_except(),
     ),
     # `samples` runs the nightly tests that sample, at their full size.
     Step(
@@ -137,7 +137,15 @@ STEPS = [
         is_nightly=True,
     ),
     Step("lint-scripts", ".ci/lint-scripts", inputs=EVERYTHING),
-    Step("script-tests", ".ci/api --selftest", inputs=EVERYTHING),
+    Step("api", ".ci/api", inputs=everything_except(*NOT_SIMULATOR, own="api")),
+    Step(
+        "api-published",
+        ".ci/api --published",
+        after=("api",),
+        inputs=everything_except(*NOT_SIMULATOR, own="api"),
+        is_nightly=True,
+    ),
+    Step("script-tests", "make script-tests", inputs=EVERYTHING),
     Step("book", ".ci/book; .ci/book --selftest", needs=("release",), inputs=EVERYTHING),
     Step(
         "servers",

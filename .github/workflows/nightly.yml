@@ -10,7 +10,7 @@ jobs:
   ci:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
-    # The steps install Debian's servers as root, and need ptrace and namespaces. The API guard needs Rust 1.95.
+    # The steps install Debian's servers as root, and need ptrace and namespaces.
     container:
       image: rust:1.95-bookworm
       options: --privileged --init
