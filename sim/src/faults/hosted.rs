@@ -4,10 +4,9 @@
 
 pub(crate) mod applications;
 
-use self::applications::ApplicationFault;
 use super::settle::{MAX_DOWN, nodes, settle_node, settle_within_budget, whom};
 use super::target::ClusterView;
-use super::{Action, FaultType, Impact};
+use super::{Action, FaultType};
 use crate::id::{ClientId, NodeId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 use crate::rng::{Delay, Stream};
@@ -15,16 +14,12 @@ use crate::time::Ppm;
 
 /// The faults that only programs support.
 pub static HOSTED_FAULTS: [FaultType; 12] = [
-    FaultType {
-        name: "kill",
-        doc: "kills the processes of a program with SIGKILL, which closes their connections; the program restarts when \
-             the fault ends",
-        ..STOP
-    },
+    KILL,
     FaultType {
         name: "terminate",
         doc: "sends SIGTERM to a program; when the fault ends, the program is killed if it still runs, and restarts",
-        ..STOP
+        action: |args, _| Action::Stop { nodes: nodes(args), control: Control::Terminate },
+        ..KILL
     },
     FaultType {
         name: "exec",
@@ -40,7 +35,7 @@ pub static HOSTED_FAULTS: [FaultType; 12] = [
         ],
         instantaneous: true,
         resolve: settle_node,
-        ..STOP
+        action: |args, _| Action::Exec { nodes: nodes(args), command: args.text("command").to_owned() },
     },
     FaultType {
         name: "preempt",
@@ -72,8 +67,13 @@ pub static HOSTED_FAULTS: [FaultType; 12] = [
                 doc: "the seed for breakpoints and stalls; random by default",
             },
         ],
+        instantaneous: false,
         resolve: settle_seed,
-        ..STOP
+        action: |args, _| {
+            let only = args.get("only").map(|_| args.text("only").to_owned());
+            let how = Preemption { seed: args.count("seed"), rate: args.odds("rate"), by: args.delay("by"), only };
+            Action::Preempt { nodes: nodes(args), how: Box::new(how) }
+        },
     },
     applications::RESET_CONNECTION,
     applications::DROP_CONNECTION,
@@ -88,9 +88,10 @@ pub static HOSTED_FAULTS: [FaultType; 12] = [
 /// The parameter of a stop that orders the restarts of services.
 pub(crate) const AWAIT_DEPENDENCIES: &str = "await-dependencies";
 
-const STOP: FaultType = FaultType {
-    name: "",
-    doc: "",
+const KILL: FaultType = FaultType {
+    name: "kill",
+    doc: "kills the processes of a program with SIGKILL, which closes their connections; the program restarts when \
+          the fault ends",
     params: &[
         whom("node", "the target nodes"),
         MAX_DOWN,
@@ -104,7 +105,7 @@ const STOP: FaultType = FaultType {
     ],
     instantaneous: false,
     resolve: settle_within_budget,
-    action: |_, _| -> Action { unreachable!("`Impact::of` handles hosted faults") },
+    action: |args, _| Action::Stop { nodes: nodes(args), control: Control::Kill },
 };
 
 const MAX_SEED: u64 = u32::MAX as u64;
@@ -158,24 +159,4 @@ pub enum Control {
     RunAfter,
     /// Do not wait for the dependencies at the next restart.
     SkipDependencies,
-}
-
-impl Impact {
-    /// Returns the effect of a fault with resolved parameters.
-    pub(crate) fn of(kind: &FaultType, args: &Args, view: &ClusterView<'_>) -> Impact {
-        if !HOSTED_FAULTS.iter().any(|hosted| std::ptr::eq(hosted, kind)) {
-            return super::protocols::impact(kind, args).unwrap_or_else(|| (kind.action)(args, view).into());
-        }
-        match kind.name {
-            "kill" => Impact::Stop { nodes: nodes(args), control: Control::Kill },
-            "terminate" => Impact::Stop { nodes: nodes(args), control: Control::Terminate },
-            "exec" => Impact::Exec { nodes: nodes(args), command: args.text("command").to_owned() },
-            "preempt" => {
-                let only = args.get("only").map(|_| args.text("only").to_owned());
-                let how = Preemption { seed: args.count("seed"), rate: args.odds("rate"), by: args.delay("by"), only };
-                Impact::Preempt { nodes: nodes(args), how: Box::new(how) }
-            }
-            name => Impact::Application { nodes: nodes(args), how: Box::new(ApplicationFault::new(name, args, view)) },
-        }
-    }
 }

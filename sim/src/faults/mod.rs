@@ -22,18 +22,15 @@
 //! 5. All other events, in the order in which they were scheduled.
 //! 6. The heal's deadline.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::id::{Endpoint, NodeId};
-use crate::node::Command;
 use crate::param::{Args, DefaultValue, Param, Shape};
 use crate::rng::{Delay, Stream};
 use crate::time::{Instant, Ppm, Span};
 
+mod action;
 pub(crate) mod build;
 pub(crate) mod hosted;
-mod impact;
 mod kinds;
 pub(crate) mod protocols;
 mod settle;
@@ -41,7 +38,7 @@ mod show;
 pub mod target;
 pub mod trigger;
 
-pub(crate) use impact::Impact;
+pub use action::Action;
 pub use kinds::FAULTS;
 pub use settle::{ends, links, nodes, settle_node, whom};
 use target::ClusterView;
@@ -196,105 +193,6 @@ pub struct InjectedFault {
     /// How often it had an effect: messages dropped, held, duplicated or delayed, syncs slowed or
     /// failed, processes stopped.
     pub acted: u64,
-}
-
-/// The action of the world for a fault, in absolute terms.
-#[derive(Clone, PartialEq, Debug)]
-pub enum Action {
-    /// Put a rule on these directed links, until the fault ends.
-    Links {
-        /// The rule.
-        rule: LinkRule,
-        /// The messages that it applies to.
-        about: MessageFilter,
-        /// The links, each from sender to receiver.
-        links: Vec<(Endpoint, Endpoint)>,
-    },
-    /// Kill these processes. They start again when the fault ends.
-    Crash {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// The part of their disks that survives.
-        keep: DiskAfterCrash,
-        /// Number of effects of the node before the crash: not 0 for a crash between two effects of
-        /// one handler.
-        after_effects: u32,
-    },
-    /// Stop these processes. They resume when the fault ends.
-    Pause {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-    },
-    /// Do the same between two effects of one handler. The others follow when the fault ends.
-    PauseBetweenEffects {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// Number of effects of the node before the pause.
-        after_effects: u32,
-    },
-    /// Let events take processor time on these nodes, until the fault ends.
-    Processor {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// The time that they take.
-        takes: ProcessorTime,
-    },
-    /// Restart these nodes [as their next version](crate::node::Node::upgraded). They are restarted
-    /// as the present one when the fault ends.
-    Upgrade {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-    },
-    /// Disturb these disks, until the fault ends.
-    Disk {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// The kind of disturbance.
-        trouble: DiskTrouble,
-    },
-    /// Damage one durable record on each of these disks, for good.
-    Rot {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// The record: at this share of the way from the oldest to the newest. The newest itself
-        /// only at 100%.
-        place: Ppm,
-    },
-    /// Overwrite one durable record on each of these disks by a copy of the newest, for good.
-    Misdirect {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// The record: at this share of the way from the oldest to the newest.
-        place: Ppm,
-    },
-    /// Move the clocks of these nodes, for good.
-    Jump {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// By how much, in nanoseconds.
-        by: i64,
-    },
-    /// Give these nodes a command, once. Nodes that are down do not get it.
-    Command {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// The command.
-        command: Command,
-    },
-    /// Let the clocks of these nodes run fast or slow, until the fault ends.
-    Drift {
-        /// The nodes.
-        nodes: Vec<NodeId>,
-        /// By how much, in parts per million; negative if slow.
-        rate: i32,
-    },
-}
-
-impl Action {
-    /// Returns the nodes that the action is about; for links, those at either end.
-    pub fn nodes(&self) -> BTreeSet<NodeId> {
-        Impact::from(self.clone()).nodes()
-    }
 }
 
 /// The messages of a link that a rule applies to: those that match every field that is set.

@@ -10,11 +10,10 @@
 //! ```
 
 use super::settle::{end, ends, links, nodes, settle_ends, settle_node, whom};
-use super::{Action, FaultType, Impact, LinkRule, MessageFilter};
+use super::{Action, FaultType};
 use crate::id::{Endpoint, NodeId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape};
-use crate::rng::Delay;
-use crate::time::{Instant, Ppm, Span};
+use crate::time::{Instant, Span};
 
 static REDELIVER: [Param; 6] = [
     end("from", "the senders"),
@@ -61,7 +60,7 @@ static CLIENT_REQUEST: [Param; 2] = [
     },
 ];
 
-/// The faults that only protocols support. Their `action` is the nearest released one.
+/// The faults that only protocols support.
 pub static PROTOCOL_FAULTS: [FaultType; 2] = [
     FaultType {
         name: "redeliver",
@@ -70,11 +69,7 @@ pub static PROTOCOL_FAULTS: [FaultType; 2] = [
         params: &REDELIVER,
         instantaneous: true,
         resolve: settle_ends,
-        action: |args, _| Action::Links {
-            rule: LinkRule::Duplicate(Ppm::ONE, Delay::Fixed(Span::ZERO)),
-            about: MessageFilter::default(),
-            links: links(&ends(args, "from"), &ends(args, "to"), false),
-        },
+        action: |args, _| Action::Redeliver(Box::new(Redelivery::new(args))),
     },
     FaultType {
         name: "client-request",
@@ -83,27 +78,32 @@ pub static PROTOCOL_FAULTS: [FaultType; 2] = [
         params: &CLIENT_REQUEST,
         instantaneous: true,
         resolve: settle_node,
-        action: |args, _| Action::Jump { nodes: nodes(args), by: 0 },
+        action: |args, _| {
+            let is_read = Some(args.choice("operation")).filter(|class| *class != "any").map(|class| class == "read");
+            Action::Request { nodes: nodes(args), is_read }
+        },
     },
 ];
 
-/// Returns whether a fault is `redeliver`, and not a custom one of that name.
-pub(crate) fn is_redelivery(kind: &FaultType) -> bool {
-    std::ptr::eq(kind.params, &REDELIVER[..])
+/// A custom fault may have the name of one of these, but has a description of its own.
+fn is_same(one: &FaultType, other: &FaultType) -> bool {
+    one.name == other.name && one.doc == other.doc
 }
 
-fn is_client_request(kind: &FaultType) -> bool {
-    std::ptr::eq(kind.params, &CLIENT_REQUEST[..])
+/// Returns whether a fault is `redeliver`.
+pub(crate) fn is_redelivery(kind: &FaultType) -> bool {
+    let [redeliver, ..] = &PROTOCOL_FAULTS;
+    is_same(kind, redeliver)
 }
 
 /// Returns whether a fault is among [`PROTOCOL_FAULTS`].
 pub fn is_protocol_fault(kind: &FaultType) -> bool {
-    is_redelivery(kind) || is_client_request(kind)
+    PROTOCOL_FAULTS.iter().any(|known| is_same(kind, known))
 }
 
 /// The parameters of `redeliver`, with resolved links.
-#[derive(Clone)]
-pub(crate) struct Redelivery {
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Redelivery {
     pub(crate) links: Vec<(NodeId, NodeId)>,
     pub(crate) message: Option<String>,
     pub(crate) sent: Option<Instant>,
@@ -130,15 +130,4 @@ impl Redelivery {
     pub(crate) fn sent(args: &Args) -> Option<Instant> {
         args.get("sent").map(|_| Instant::ZERO + args.span("sent"))
     }
-}
-
-/// Returns the effect of one of these faults, with resolved parameters.
-pub(super) fn impact(kind: &FaultType, args: &Args) -> Option<Impact> {
-    if is_redelivery(kind) {
-        return Some(Impact::Redeliver(Box::new(Redelivery::new(args))));
-    }
-    is_client_request(kind).then(|| {
-        let is_read = Some(args.choice("operation")).filter(|class| *class != "any").map(|class| class == "read");
-        Impact::Request { nodes: nodes(args), is_read }
-    })
 }

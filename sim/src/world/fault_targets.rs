@@ -5,7 +5,7 @@ use super::Core;
 use super::machine::Machine;
 use crate::faults::protocols::is_redelivery;
 use crate::faults::target::{ClusterView, NodeView, Subject, Target};
-use crate::faults::{Impact, PlannedFault, nodes, settle_node};
+use crate::faults::{Action, PlannedFault, nodes, settle_node};
 use crate::id::{Endpoint, NodeId};
 use crate::node::Role;
 use crate::param::{Args, Shape, Value};
@@ -101,15 +101,15 @@ impl Core<'_> {
     }
 
     /// Removes the links of exempt nodes, which a fault such as `isolate` affects implicitly.
-    pub(super) fn spare_links(&self, fault: &PlannedFault, mut impact: Impact) -> Impact {
-        if let Impact::Links { links, .. } = &mut impact {
+    pub(super) fn spare_links(&self, fault: &PlannedFault, mut action: Action) -> Action {
+        if let Action::Links { links, .. } = &mut action {
             for exempt in self.exempt(fault).map(Endpoint::Node) {
                 links.retain(|&(from, to)| from != exempt && to != exempt);
             }
-        } else if let Impact::Application { how, .. } = &mut impact {
+        } else if let Action::Application { how, .. } = &mut action {
             how.peers.retain(|peer| self.exempt(fault).all(|exempt| exempt != *peer));
         }
-        impact
+        action
     }
 
     /// Returns whether some node is no member of the cluster, or has no vote.

@@ -2,10 +2,10 @@
 //!
 //! The core only schedules them. Their [`FaultHandler`] knows the connections, names and processes.
 
-use super::{MAX_SEED, STOP, settle_seed};
-use crate::faults::FaultType;
-use crate::faults::settle::{ends, settle, settle_node, whom};
+use super::{KILL, MAX_SEED, settle_seed};
+use crate::faults::settle::{ends, nodes, settle, settle_node, whom};
 use crate::faults::target::ClusterView;
+use crate::faults::{Action, FaultType};
 use crate::id::{Endpoint, NodeId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 use crate::protocol::programs::{FinalState, Symptom};
@@ -72,7 +72,7 @@ pub(super) const RESET_CONNECTION: FaultType = FaultType {
     params: &[NODE, CONNECTIONS, PEER, SEED],
     instantaneous: true,
     resolve: settle_connections,
-    ..STOP
+    action: |args, view| disturb(Disturbance::ResetConnection, args, view),
 };
 
 pub(super) const DROP_CONNECTION: FaultType = FaultType {
@@ -80,6 +80,7 @@ pub(super) const DROP_CONNECTION: FaultType = FaultType {
     doc: "silently drops all packets of established TCP connections of a program; new connections work, and the \
           dropped ones are reset when the fault ends",
     instantaneous: false,
+    action: |args, view| disturb(Disturbance::DropConnection, args, view),
     ..RESET_CONNECTION
 };
 
@@ -88,13 +89,15 @@ pub(super) const LOSE_RESPONSE: FaultType = FaultType {
     doc: "drops the next response of a program, and resets its connection; the client cannot know that its request \
           took effect",
     params: &[NODE, PEER, REQUEST, NTH, AFTER_TEST],
+    instantaneous: false,
     resolve: settle_peer,
-    ..STOP
+    action: |args, view| disturb(Disturbance::LoseResponse, args, view),
 };
 
 pub(super) const REFUSE_REQUEST: FaultType = FaultType {
     name: "refuse-request",
     doc: "drops the next request to a program, and resets its connection; the request has no effect",
+    action: |args, view| disturb(Disturbance::RefuseRequest, args, view),
     ..LOSE_RESPONSE
 };
 
@@ -110,15 +113,17 @@ pub(super) const FAIL_DNS: FaultType = FaultType {
             doc: "how the lookups fail",
         },
     ],
+    instantaneous: false,
     resolve: settle_dns_error,
-    ..STOP
+    action: |args, view| disturb(Disturbance::FailDns(DnsError::of(args)), args, view),
 };
 
 pub(super) const CHANGE_ADDRESS: FaultType = FaultType {
     name: "change-address",
     doc: "stops a program, and restarts it with a new IP address when the fault ends; the old address becomes \
           unreachable",
-    ..STOP
+    action: |args, view| disturb(Disturbance::ChangeAddress, args, view),
+    ..KILL
 };
 
 pub(super) const ROLLING_RESTART: FaultType = FaultType {
@@ -126,8 +131,9 @@ pub(super) const ROLLING_RESTART: FaultType = FaultType {
     doc: "gracefully restarts programs one after the other; each gets an equal share of `for`, or 2s, and is stopped \
           for the first half of it",
     params: &[NODE],
+    instantaneous: false,
     resolve: settle_node,
-    ..STOP
+    action: |args, view| disturb(Disturbance::RollingRestart, args, view),
 };
 
 pub(super) const KILL_CHILD: FaultType = FaultType {
@@ -136,7 +142,7 @@ pub(super) const KILL_CHILD: FaultType = FaultType {
     params: &[NODE, SEED],
     instantaneous: true,
     resolve: settle_seed,
-    ..STOP
+    action: |args, view| disturb(Disturbance::KillChild, args, view),
 };
 
 fn settle_peer(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
@@ -170,6 +176,16 @@ pub enum DnsError {
     ServerFailure,
     /// `NXDOMAIN`.
     NoSuchName,
+}
+
+impl DnsError {
+    fn of(args: &Args) -> DnsError {
+        match args.choice("error") {
+            "timeout" => DnsError::Timeout,
+            "servfail" => DnsError::ServerFailure,
+            _ => DnsError::NoSuchName,
+        }
+    }
 }
 
 /// What an [`ApplicationFault`] does to each of its nodes.
@@ -209,7 +225,7 @@ impl RequestSelector {
 }
 
 /// One of these faults, with its resolved parameters.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ApplicationFault {
     /// Its effect.
     pub what: Disturbance,
@@ -221,35 +237,19 @@ pub struct ApplicationFault {
     pub request: Option<RequestSelector>,
 }
 
-impl ApplicationFault {
-    pub(super) fn new(kind: &str, args: &Args, view: &ClusterView<'_>) -> ApplicationFault {
-        let what = match kind {
-            "reset-connection" => Disturbance::ResetConnection,
-            "drop-connection" => Disturbance::DropConnection,
-            "lose-response" => Disturbance::LoseResponse,
-            "refuse-request" => Disturbance::RefuseRequest,
-            "fail-dns" => Disturbance::FailDns(match args.choice("error") {
-                "timeout" => DnsError::Timeout,
-                "servfail" => DnsError::ServerFailure,
-                _ => DnsError::NoSuchName,
-            }),
-            "change-address" => Disturbance::ChangeAddress,
-            "rolling-restart" => Disturbance::RollingRestart,
-            "kill-child" => Disturbance::KillChild,
-            _ => unreachable!("`Impact::of` handles the other hosted faults"),
-        };
-        let machine = |end| match end {
-            Endpoint::Node(node) => node,
-            Endpoint::Client(client) => NodeId::at(view.nodes.len() + client.index()),
-        };
-        let peers = match args.get("peer") {
-            Some(_) => ends(args, "peer").into_iter().map(machine).collect(),
-            None => NodeId::all(view.nodes.len() + view.clients).collect(),
-        };
-        let selects_one = args.get("seed").is_some() && args.get("connections") != Some(&Value::Choice("all"));
-        let seed = selects_one.then(|| args.count("seed"));
-        ApplicationFault { what, peers, seed, request: RequestSelector::of(args) }
-    }
+fn disturb(what: Disturbance, args: &Args, view: &ClusterView<'_>) -> Action {
+    let machine = |end| match end {
+        Endpoint::Node(node) => node,
+        Endpoint::Client(client) => NodeId::at(view.nodes.len() + client.index()),
+    };
+    let peers = match args.get("peer") {
+        Some(_) => ends(args, "peer").into_iter().map(machine).collect(),
+        None => NodeId::all(view.nodes.len() + view.clients).collect(),
+    };
+    let selects_one = args.get("seed").is_some() && args.get("connections") != Some(&Value::Choice("all"));
+    let seed = selects_one.then(|| args.count("seed"));
+    let how = ApplicationFault { what, peers, seed, request: RequestSelector::of(args) };
+    Action::Application { nodes: nodes(args), how: Box::new(how) }
 }
 
 /// Carries out the application faults of a run, and explains their outcome. `number` is the index

@@ -2,7 +2,7 @@
 
 use super::Excuse;
 use crate::check::invariant::Excess;
-use crate::faults::Impact;
+use crate::faults::Action;
 use crate::id::NodeId;
 use crate::run::Violation;
 use crate::time::Instant;
@@ -66,9 +66,9 @@ impl Core<'_> {
     }
 
     fn stays_down(&self, node: NodeId) -> bool {
-        self.injector.in_force().any(|(_, fault, impact)| {
+        self.injector.in_force().any(|(_, fault, action)| {
             fault.permanent
-                && matches!(impact, Impact::Crash { nodes, .. } | Impact::Pause { nodes } if nodes.contains(&node))
+                && matches!(action, Action::Crash { nodes, .. } | Action::Pause { nodes } if nodes.contains(&node))
         })
     }
 

@@ -34,7 +34,7 @@ mod experiment;
 
 use super::Core;
 use crate::check::invariant::Excess;
-use crate::faults::{Impact, LinkRule};
+use crate::faults::{Action, LinkRule};
 use crate::run::{Verdict, Violation};
 use crate::swarm::FaultModel;
 use crate::time::{Instant, Ppm};
@@ -94,8 +94,8 @@ fn excludes_membership_changes(traits: &super::nodes::Traits, model: Option<&Fau
     traits.limits_membership_changes && model.is_some_and(|model| !model.commands.contains(&RECONFIGURE))
 }
 
-fn is_cut(action: &Impact) -> bool {
-    matches!(action, Impact::Links { rule: LinkRule::Cut | LinkRule::Hold, .. })
+fn is_cut(action: &Action) -> bool {
+    matches!(action, Action::Links { rule: LinkRule::Cut | LinkRule::Hold, .. })
 }
 
 impl Core<'_> {

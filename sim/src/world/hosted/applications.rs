@@ -2,7 +2,7 @@
 
 use crate::faults::hosted::Control;
 use crate::faults::hosted::applications::{ApplicationFault, Disturbance};
-use crate::faults::{Impact, InjectedFault};
+use crate::faults::{Action, InjectedFault};
 use crate::id::NodeId;
 use crate::protocol::programs::{FinalState, Outages};
 use crate::run::Verdict;
@@ -15,8 +15,8 @@ const DEFAULT_STEP: Span = Span::secs(1);
 
 /// Returns whether programs must recover while a fault is in force. New connections work after a
 /// permanent drop, and its purpose is to find the programs that never open one.
-pub(in crate::world) fn demands_recovery(fault: &InjectedFault, impact: &Impact) -> bool {
-    fault.permanent && impact.disturbance() == Some(Disturbance::DropConnection)
+pub(in crate::world) fn demands_recovery(fault: &InjectedFault, action: &Action) -> bool {
+    fault.permanent && action.disturbance() == Some(Disturbance::DropConnection)
 }
 
 impl Core<'_> {
@@ -76,7 +76,7 @@ impl Core<'_> {
     pub(in crate::world) fn on_rolling_step(&mut self, applied: usize, step: u32) {
         let in_force = self.injector.in_force().find(|(index, ..)| *index == applied);
         // The heal may have ended it.
-        let Some((_, fault, Impact::Application { nodes, .. })) = in_force else { return };
+        let Some((_, fault, Action::Application { nodes, .. })) = in_force else { return };
         let Some(&node) = nodes.get(step as usize / 2) else { return self.on_fault_over(applied) };
         let steps = 2 * nodes.len() as u64;
         // Rounding up leaves the end of a fault with `for` to its own event.

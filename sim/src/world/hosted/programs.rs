@@ -5,7 +5,7 @@
 
 use super::demands_recovery;
 use crate::check::invariant::InvariantViolation;
-use crate::faults::Impact;
+use crate::faults::Action;
 use crate::faults::trigger::Passing;
 use crate::id::{Endpoint, NodeId};
 use crate::protocol::programs::{CleanExit, Outages, ProgramEvent, RunEnd, Unfinished};
@@ -72,17 +72,17 @@ impl Core<'_> {
         let Some(nodes) = self.nodes.as_ref().filter(|_| self.hosted.is_some()) else { return };
         let Some(storage) = NodeId::all(self.plan.nodes).find_map(|node| nodes.storage(node)) else { return };
         let mut outages = Outages::default();
-        for (applied, fault, impact) in self.injector.in_force() {
-            match impact {
-                Impact::Crash { nodes, .. } | Impact::Stop { nodes, .. } => outages.stopped.extend(nodes),
-                Impact::Pause { nodes }
-                | Impact::PauseBetweenEffects { nodes, .. }
-                | Impact::Processor { nodes, .. } => outages.stalled.extend(nodes),
-                Impact::Application { nodes, .. } if !demands_recovery(fault, impact) => {
+        for (applied, fault, action) in self.injector.in_force() {
+            match action {
+                Action::Crash { nodes, .. } | Action::Stop { nodes, .. } => outages.stopped.extend(nodes),
+                Action::Pause { nodes }
+                | Action::PauseBetweenEffects { nodes, .. }
+                | Action::Processor { nodes, .. } => outages.stalled.extend(nodes),
+                Action::Application { nodes, .. } if !demands_recovery(fault, action) => {
                     self.add_application_outages(applied, nodes, &mut outages);
                 }
-                Impact::Disk { nodes, .. } => outages.disks.extend(nodes),
-                Impact::Links { links, .. } => outages.links.extend(links.iter().filter_map(|link| match *link {
+                Action::Disk { nodes, .. } => outages.disks.extend(nodes),
+                Action::Links { links, .. } => outages.links.extend(links.iter().filter_map(|link| match *link {
                     (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),
                     _ => None,
                 })),

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::faults::hosted::applications::Disturbance;
-use crate::faults::{DiskTrouble, Impact, InjectedFault, LinkRule, MessageFilter};
+use crate::faults::{Action, DiskTrouble, InjectedFault, LinkRule, MessageFilter};
 use crate::id::{Endpoint, NodeId};
 use crate::network::Route;
 use crate::sort::CompactSort;
@@ -42,7 +42,7 @@ pub(super) enum Grade {
 type Part = (Endpoint, Endpoint);
 
 /// A fault in force, with its index.
-type InForce<'a> = (usize, &'a InjectedFault, &'a Impact);
+type InForce<'a> = (usize, &'a InjectedFault, &'a Action);
 
 fn has_acted((_, fault, _): &InForce<'_>) -> bool {
     fault.acted > 0
@@ -52,8 +52,8 @@ fn is_environment((_, fault, action): &InForce<'_>) -> bool {
     fault.is_environment(action)
 }
 
-fn is_selective(action: &Impact) -> bool {
-    matches!(action, Impact::Links { about, .. } if *about != MessageFilter::default())
+fn is_selective(action: &Action) -> bool {
+    matches!(action, Action::Links { about, .. } if *about != MessageFilter::default())
 }
 
 /// The nodes and links that are not healthy.
@@ -205,7 +205,7 @@ impl Core<'_> {
         let mut burdens = Vec::new();
         let is_normal = |one: &InForce<'_>| self.normal_delay.is_some() && is_environment(one);
         for (index, fault, action) in self.injector.in_force().filter(|one| counts(one) && !is_normal(one)) {
-            if let Impact::Links { rule, about, links } = action {
+            if let Action::Links { rule, about, links } = action {
                 burdens.extend(links.iter().map(|&link| (link, index, self.link_burden(link, *rule, about))));
             } else if !demands_recovery(fault, action) {
                 let part = |node| (Endpoint::Node(node), Endpoint::Node(node));
@@ -278,20 +278,20 @@ impl Core<'_> {
         }
     }
 
-    fn node_burden(&self, node: NodeId, action: &Impact) -> Burden {
+    fn node_burden(&self, node: NodeId, action: &Action) -> Burden {
         match *action {
-            Impact::Crash { .. } | Impact::Stop { .. } | Impact::Pause { .. } | Impact::PauseBetweenEffects { .. } => {
+            Action::Crash { .. } | Action::Stop { .. } | Action::Pause { .. } | Action::PauseBetweenEffects { .. } => {
                 Burden::of(Grade::Failed)
             }
-            Impact::Disk { trouble: DiskTrouble::FailSync | DiskTrouble::Full, .. } => Burden::of(Grade::Degraded),
-            Impact::Disk { trouble: DiskTrouble::Slow(by), .. } => Burden::latency(by.longest()),
-            Impact::Application { ref how, .. } if how.what == Disturbance::ChangeAddress => Burden::of(Grade::Failed),
-            Impact::Preempt { .. } | Impact::Application { .. } => Burden::of(Grade::Degraded),
-            Impact::Drift { rate, .. } => {
+            Action::Disk { trouble: DiskTrouble::FailSync | DiskTrouble::Full, .. } => Burden::of(Grade::Degraded),
+            Action::Disk { trouble: DiskTrouble::Slow(by), .. } => Burden::latency(by.longest()),
+            Action::Application { ref how, .. } if how.what == Disturbance::ChangeAddress => Burden::of(Grade::Failed),
+            Action::Preempt { .. } | Action::Application { .. } => Burden::of(Grade::Degraded),
+            Action::Drift { rate, .. } => {
                 let tolerated = self.model.map_or(Ppm::ZERO, |model| model.drift).max(FaultModel::default().drift);
                 Burden::of(if rate.unsigned_abs() > tolerated.parts() { Grade::Degraded } else { Grade::Healthy })
             }
-            Impact::Processor { takes, .. } => {
+            Action::Processor { takes, .. } => {
                 let machine = &self.machines[node.index()];
                 // An operation takes several events on each node.
                 let latency = (takes.event + Span::nanos(takes.kilobyte.as_nanos() / (1_000 / SMALL))).times(4);

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::healing::{describe_reachability, names};
 use super::health::MILD_LOSS;
 use super::release::is_work;
-use crate::faults::{Impact, LinkRule};
+use crate::faults::{Action, LinkRule};
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Route;
 use crate::plan::Plan;
@@ -132,10 +132,10 @@ impl Core<'_> {
     }
 
     /// A fault has ended. The messages, syncs and events that it has delayed may still be pending.
-    pub(in crate::world) fn note_fault_over(&mut self, action: &Impact) {
+    pub(in crate::world) fn note_fault_over(&mut self, action: &Action) {
         let delays = match action {
-            Impact::Links { rule, .. } => !matches!(rule, LinkRule::Cut | LinkRule::Hold | LinkRule::Loss(_)),
-            other => matches!(other, Impact::Disk { .. } | Impact::Processor { .. }),
+            Action::Links { rule, .. } => !matches!(rule, LinkRule::Cut | LinkRule::Hold | LinkRule::Loss(_)),
+            other => matches!(other, Action::Disk { .. } | Action::Processor { .. }),
         };
         if let Some(progress) = self.progress.as_mut().filter(|_| delays) {
             let last = self.queue.later_than(self.now, &is_work).pop().map(|slot| self.queue.due(slot).at);
@@ -191,8 +191,8 @@ impl Core<'_> {
     /// Returns whether limited capacity may be what keeps the cluster from serving.
     fn has_backlog(&self) -> bool {
         self.injector.in_force().any(|(_, _, action)| match action {
-            Impact::Processor { nodes, .. } => nodes.iter().any(|node| !self.machines[node.index()].inbox.is_empty()),
-            Impact::Links { rule: LinkRule::Narrow(_), links, .. } => links
+            Action::Processor { nodes, .. } => nodes.iter().any(|node| !self.machines[node.index()].inbox.is_empty()),
+            Action::Links { rule: LinkRule::Narrow(_), links, .. } => links
                 .iter()
                 .any(|&(from, to)| self.network.busy_until(Route { from, to }) > self.now + self.mild_latency()),
             _ => false,
