@@ -2,7 +2,7 @@
 //! prints nothing.
 //!
 //! Its interfaces for users are the [exit codes](Exit) and the [JSON format](mod@json). The other
-//! items serve the `shaketable` crate, and are hidden from this documentation.
+//! items serve the `shaketable` crate.
 //!
 //! Results of commands, which are plain values:
 //!
@@ -21,12 +21,10 @@
 //!
 //! Ways to show them:
 //!
-//! - For a terminal, each has a function. `human()` writes a `Summary`: a table, what went
-//!   wrong, and the command that reproduces it. `brief()` does so for many scenarios, with one
-//!   line for each folder. `replayed()` writes a single run.
-//! - For programs, each has a function that returns JSON. [`mod@json`] describes that of a
-//!   `Summary`.
-//! - For CI systems: `ci_junit()` and `ci_github()`.
+//! - Each has a function for a terminal, and one that returns JSON. Those of a `Summary` and a `Ci`
+//!   are methods of the `Checklist`, which knows the properties of each scenario. [`mod@json`]
+//!   describes the JSON of a `Summary`.
+//! - For CI systems: `Checklist::ci_junit()` and `ci_github()`.
 //! - A `Document` is a full report, as an HTML page or as Markdown.
 //! - A `recording::Recording` is one run, read from its trace. `export` writes it for other
 //!   tools, `page` as a page, `spacetime()` as a diagram. `lanes()` draws operations.
@@ -35,95 +33,76 @@
 mod cause;
 mod collect;
 mod documents;
-#[doc(hidden)]
 pub mod export;
-#[doc(hidden)]
 pub mod page;
 mod program;
-#[doc(hidden)]
 pub mod recording;
-mod renamed;
 mod results;
 #[cfg(test)]
 #[path = "../../sim/tests/scale.rs"]
 mod scale;
+mod stored;
 mod text;
-#[doc(hidden)]
 pub mod traffic;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use renamed::{Ground, Prey, Wavering, blamed, hunted, kept, shrunk, told};
-pub use results::exit::Exit;
-pub use results::json::{self, json};
+pub use shaketable_verdicts::result::Exit;
 
-// Released internals. The API guard keeps them compatible.
-#[doc(hidden)]
-pub use {
-    cause::Annotations,
-    documents::format::{Document, Pace},
-    documents::kill_matrix::markdown,
-    documents::placement::survey_markdown,
-    documents::shrink_table::shrink_table_markdown,
-    results::blame::{Blamed, Onset, Point, Turn, blamed_json},
-    results::check::{
-        Act, Anomaly, Checked, Clash, Contradiction, Exclusion, Finding, Findings, Judgeable, Judged, Origin, Reached,
-        Violation, Wrong, checked_json,
-    },
-    results::ci::{About, Ci, CutShort, Examined, Fresh, Property, Status, ci_json},
-    results::diff::{Difference, difference},
-    results::divergence::Later,
-    results::hunt::{Canary, First, HuntFinding, Hunted, HuntedScenario, hunted_json},
-    results::kill_matrix::{Matrix, Power, Row, matrix_json},
-    results::placement::{Balance, Survey, survey_json},
-    results::regressions::{Case, Kept, Regressions, kept_json, regressions_json},
-    results::replay::{Expects, Judgement, Past, Replayed},
-    results::replay_match::{Faithful, Matches, Share},
-    results::shrink::{Shrunk, Size, shrunk_json},
-    results::shrink_table::{ShrinkRow, ShrinkTable, shrink_table_json},
-    results::summary::{
-        Example, Excess, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Split, Summary, Tested,
-        UndecidedShare, Unmet,
-    },
-    text::blame::blamed_text,
-    text::brief::brief,
-    text::cause::causal_slice,
-    text::check::{checked, checked_all, checked_in_full},
-    text::ci::{ci_github, ci_github_log, ci_human, ci_junit},
-    text::event_text::{Length, describe_event},
-    text::hunt::hunted_text,
-    text::lanes::{Bar, Lanes, Part, lanes},
-    text::regressions::{kept_text, regressions},
-    text::replay::replayed,
-    text::shrink::shrunk_text,
-    text::spacetime::spacetime,
-    text::states::states,
-    text::summary::human,
-    text::{Style, Tint},
+pub use cause::{explanation_json, suspects_json};
+pub use documents::format::{Document, Pace};
+pub use documents::kill_matrix::markdown;
+pub use documents::placement::survey_markdown;
+pub use documents::shrink_table::shrink_table_markdown;
+pub use program::{call_program, command, limit_width, line_width};
+pub use results::blame::{Blamed, Onset, Point, Turn, blamed_json};
+pub use results::check::{
+    Act, Anomaly, Checked, Clash, Contradiction, Exclusion, Finding, Findings, Judgeable, Judged, Origin, Reached,
+    Violation, Wrong, checked_json,
 };
-
-// Internals that the `shaketable` crate uses.
-#[doc(hidden)]
-pub use {
-    cause::{explanation_json, suspects_json},
-    program::{call_program, command, limit_width, line_width},
-    results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
-    results::columns::Column,
-    results::evidence::Evidence,
-    results::hunt_details::{
-        CrashSiteResults, Executions, FindingDetails, HuntDetails, ListProgress, MechanismTotals, PatternResult,
-        Unreached,
-    },
-    results::needed_faults::{FaultComparison, NeededFaults},
-    results::properties::{PropertyResult, add_properties_json},
-    results::replay::replayed_json,
-    results::run_summary::RunSummary,
-    results::service::{Configuration, ServiceFigures},
-    results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
-    text::ci::junit::outcomes_junit,
-    text::failure::BEYOND_ASSUMPTIONS,
-    text::hunt::{closing::hunt_closing_text, finding::Synopsis, hunted_text_with, new_finding_text},
-    text::needed_faults::needed_faults_text,
-    text::replay::{brief_replay, replay_heading, replayed_with},
-    text::{also_in_lines, brief::FEW, check::wrong, columns, counted, grouped, shrink::headline, visible},
+pub use results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked};
+pub use results::ci::{About, Ci, CutShort, Examined, Fresh, Property, Status};
+pub use results::columns::Column;
+pub use results::diff::{Difference, difference};
+pub use results::divergence::Later;
+pub use results::evidence::Evidence;
+pub use results::hunt::{Canary, First, HuntFinding, Hunted, HuntedScenario, hunted_json};
+pub use results::hunt_progress::{
+    CrashSiteResults, Executions, ListProgress, MechanismTotals, PatternResult, Unreached,
 };
+pub use results::json;
+pub use results::kill_matrix::{Matrix, Power, Row, matrix_json};
+pub use results::needed_faults::{FaultComparison, NeededFaults};
+pub use results::nondeterminism::{Split, SplitPoint};
+pub use results::placement::{Balance, Survey, survey_json};
+pub use results::properties::{PropertyResult, add_properties_json};
+pub use results::regressions::{Case, Kept, Regressions, kept_json, regressions_json};
+pub use results::replay::{Expects, Judgement, Past, Replayed};
+pub use results::replay::{replayed_json, run_verdict};
+pub use results::replay_match::{Faithful, Matches, Share};
+pub use results::run_summary::RunSummary;
+pub use results::service::{Configuration, ServiceFigures};
+pub use results::shrink::{Shrunk, Size, shrunk_json};
+pub use results::shrink_table::{ShrinkRow, ShrinkTable, shrink_table_json};
+pub use results::summary::{
+    Example, Excess, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Summary, Tested, UndecidedShare,
+    Unmet,
+};
+pub use results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage};
+pub use text::blame::blamed_text;
+pub use text::cause::causal_slice;
+pub use text::check::{checked, checked_all, checked_in_full};
+pub use text::ci::ci_github;
+pub use text::ci::junit::outcomes_junit;
+pub use text::event_text::{Length, describe_event};
+pub use text::failure::BEYOND_ASSUMPTIONS;
+pub use text::hunt::hunted_text;
+pub use text::hunt::{closing::hunt_closing_text, finding::Synopsis, new_finding_text};
+pub use text::lanes::{Bar, Lanes, Part, lanes};
+pub use text::needed_faults::needed_faults_text;
+pub use text::regressions::kept_text;
+pub use text::replay::replayed;
+pub use text::replay::{brief_replay, replay_heading};
+pub use text::shrink::shrunk_text;
+pub use text::spacetime::spacetime;
+pub use text::states::states;
+pub use text::{Style, Tint};
+pub use text::{also_in_lines, brief::FEW, check::wrong, columns, counted, grouped, shrink::headline, visible};

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use insta::assert_snapshot;
 use roxmltree::{Document as XmlDocument, Node, ParsingOptions};
 use shaketable_reports::{
-    About, Case, Ci, CutShort, Examined, Example, Expects, Faithful, Found, Fresh, Nondeterminism, Notice, Outcome,
-    Pace, Past, Property, Regressions, Replayed, Seeds, Side, Sought, Split, Style, Tested, Unmet, ci_github,
-    ci_github_log, ci_human, ci_json, ci_junit,
+    About, Case, Checklist, Ci, CutShort, Examined, Example, Expects, Faithful, Found, Fresh, Nondeterminism, Notice,
+    Outcome, Pace, Past, Property, Regressions, Replayed, Seeds, Side, Sought, SplitPoint, Style, Tested, Unmet,
+    ci_github,
 };
 use shaketable_sim::run::{Coverage, Verdict};
 use shaketable_sim::time::{Instant, Span};
@@ -123,12 +123,12 @@ fn good() -> Ci {
 
 fn bad() -> Ci {
     let notice = Notice { seeds: 2, first: 5, why: "more than 2,000,000 states".to_owned() };
-    let split = Split::Event { event: 9, first: Some("{\"t\":1}".to_owned()), second: None };
+    let split = SplitPoint::Event { event: 9, first: Some("{\"t\":1}".to_owned()), second: None }.into();
     let reproduce = "shaketable replay scenarios/raft/wavering.toml --seed 4".to_owned();
     let wavering = Nondeterminism { seeds: 1, first: 4, split, reproduce };
     let unmet = vec![Unmet { name: "completed-ops".to_owned(), wanted: 500, got: 9 }];
     let right = found("linearizability/read", Side::Reference, "c1 reads what nobody wrote.");
-    let mut survives = negative("negative/right", Outcome::RightViolated, Some(2));
+    let mut survives = negative("negative/right", Outcome::ReferenceViolated, Some(2));
     survives.tested.violations.push(right);
     Ci {
         own: vec![
@@ -142,7 +142,7 @@ fn bad() -> Ci {
                 wavering: Some(wavering),
                 ..tested("raft/wavering")
             }),
-            negative("negative/away", Outcome::GotAway, None),
+            negative("negative/away", Outcome::Missed, None),
             survives,
         ],
         regressions: kept(vec![case("repaired", Verdict::Pass), case("astray", Verdict::Pass)]),
@@ -202,18 +202,18 @@ fn judged(xml: &str) -> BTreeSet<(String, String, String)> {
 }
 
 fn ends(ci: &Ci, end: &str) -> Vec<String> {
-    let all = judged(&ci_junit(ci));
+    let all = judged(&Checklist::default().ci_junit(ci));
     all.into_iter().filter(|(.., how)| how == end).map(|(suite, name, _)| format!("{suite}: {name}")).collect()
 }
 
 #[test]
 fn junit_has_a_test_for_each_property_and_all_hold() {
-    let all = judged(&ci_junit(&good()));
+    let all = judged(&Checklist::default().ci_junit(&good()));
     assert_eq!(all.len(), 7 + 2 + 1 + 7, "{all:?}");
     assert!(all.iter().all(|(.., end)| end == "held"), "{all:?}");
     assert!(all.iter().any(|(suite, ..)| suite == "scenarios/raft/crashes.toml (fresh seeds)"), "{all:?}");
-    let next =
-        ci_junit(&Ci { fresh: good().fresh.map(|fresh| Fresh { from: "4567def".to_owned(), ..fresh }), ..good() });
+    let next = Checklist::default()
+        .ci_junit(&Ci { fresh: good().fresh.map(|fresh| Fresh { from: "4567def".to_owned(), ..fresh }), ..good() });
     assert_eq!(judged(&next), all, "the next commit has the same tests");
     assert!(next.matches("4567def").count() == 1 && next.contains(r#"name="fresh-from" value="4567def""#), "{next}");
 }
@@ -240,9 +240,9 @@ fn whatever_is_in_a_story_the_xml_is_well_formed_and_says_it() {
     let mut ci = bad();
     let story = &mut ci.own[1].tested.violations[0].example.story;
     *story = vec!["100% wrong:\u{1b}[31m <n2> & \"n5\"\u{0}\u{7}]]>\u{ffff}".to_owned()];
-    let page = ci.document(None).markdown();
+    let page = ci.document(&Checklist::default(), None).markdown();
     assert!(!page.chars().any(|letter| letter.is_control() && letter != '\n'), "a control character is left");
-    let xml = ci_junit(&ci);
+    let xml = Checklist::default().ci_junit(&ci);
     assert!(!xml.chars().any(|letter| letter.is_control() && letter != '\n'), "a control character is left");
     let document = XmlDocument::parse(&xml).expect("it is well formed");
     let failures: Vec<String> = document
@@ -264,24 +264,24 @@ fn what_had_no_turn_is_no_success() {
     let skipped = ends(&cut_short(), "skipped");
     assert_eq!(skipped.len(), 14, "all properties of two scenarios: {skipped:?}");
     assert_eq!(cut_short().exit().code(), 3);
-    assert_snapshot!(ci_human(&cut_short(), Style::Plain));
+    assert_snapshot!(Checklist::default().ci_human(&cut_short(), Style::Plain));
     let mut nothing = cut_short();
     nothing.own.drain(..2);
-    assert!(ci_human(&nothing, Style::Plain).contains("no scenario finished\n"));
+    assert!(Checklist::default().ci_human(&nothing, Style::Plain).contains("no scenario finished\n"));
     // A property that was violated by the seeds that ran is broken.
     let mut broken = cut_short();
     broken.own[2].tested.violations.push(found("invariant/election-safety", Side::Own, "x"));
     assert_eq!(ends(&broken, "failure"), ["scenarios/raft/late.toml: invariant/election-safety"]);
     let stopped = Ci { cut_short: Some(CutShort::Interrupt), ..good() };
     assert_eq!(stopped.exit().code(), 130);
-    assert!(ci_human(&stopped, Style::Plain).ends_with("interrupted\n"));
+    assert!(Checklist::default().ci_human(&stopped, Style::Plain).ends_with("interrupted\n"));
 }
 
 #[test]
 fn people_read_the_worst_first() {
     assert_eq!((good().exit().code(), bad().exit().code()), (0, 5));
-    assert_snapshot!(ci_human(&good(), Style::Plain));
-    assert_snapshot!(ci_human(&bad(), Style::Plain));
+    assert_snapshot!(Checklist::default().ci_human(&good(), Style::Plain));
+    assert_snapshot!(Checklist::default().ci_human(&bad(), Style::Plain));
 }
 
 #[test]
@@ -310,10 +310,13 @@ fn no_more_annotations_are_made_than_are_shown() {
 #[test]
 fn a_story_gives_the_runner_no_command() {
     let mut ci = bad();
-    assert_eq!(ci_github_log(&ci, Style::Plain), ci_human(&ci, Style::Plain) + &ci_github(&ci));
+    assert_eq!(
+        Checklist::default().ci_github_log(&ci, Style::Plain),
+        Checklist::default().ci_human(&ci, Style::Plain) + &ci_github(&ci)
+    );
     for command in ["::error::mine", "a ##[error]mine"] {
         ci.own[1].tested.violations[0].example.story = vec!["first".to_owned(), command.to_owned()];
-        let log = ci_github_log(&ci, Style::Plain);
+        let log = Checklist::default().ci_github_log(&ci, Style::Plain);
         let token = log.lines().next().and_then(|line| line.strip_prefix("::stop-commands::")).expect("a token");
         let (text, obeyed) = log.split_once(&format!("\n::{token}::\n")).expect("commands are obeyed again");
         assert!(text.contains(command) && obeyed == ci_github(&ci), "{log}");
@@ -322,11 +325,11 @@ fn a_story_gives_the_runner_no_command() {
 
 #[test]
 fn the_summary_of_a_job_is_a_page_of_markdown() {
-    assert_snapshot!(good().document(None).markdown());
+    assert_snapshot!(good().document(&Checklist::default(), None).markdown());
     let pace = Pace { elapsed: Span::secs(90), threads: 4 };
-    assert_snapshot!(bad().document(Some(pace)).markdown());
-    assert_snapshot!(cut_short().document(None).markdown());
-    let page = huge().document(None).markdown();
+    assert_snapshot!(bad().document(&Checklist::default(), Some(pace)).markdown());
+    assert_snapshot!(cut_short().document(&Checklist::default(), None).markdown());
+    let page = huge().document(&Checklist::default(), None).markdown();
     assert!(page.len() < 1_000_000, "{}", page.len());
     assert!(page.contains("\n20 more not shown.\n"));
 }
@@ -347,7 +350,7 @@ fn the_page_of_a_job_is_well_formed_and_says_what_the_markdown_says() {
     story.story = vec!["</pre><script>alert(1)</script> \u{1b}[31m & \"quoted\"".to_owned()];
     story.page = Some("shaketable-out/crashes-17.html".to_owned());
     for ci in [good(), bad(), cut_short(), huge(), hostile] {
-        let document = ci.document(None);
+        let document = ci.document(&Checklist::default(), None);
         let (page, markdown) = (document.html(|page| Some(format!("../{page}"))), document.markdown());
         let options = ParsingOptions { allow_dtd: true, ..ParsingOptions::default() };
         let read = XmlDocument::parse_with_options(&page, options).expect("it is well formed");
@@ -383,16 +386,23 @@ fn fences_are_longer_than_those_in_what_they_hold() {
         outcome: Outcome::Violated,
         ..tested("a")
     })];
-    assert!(ci.document(None).markdown().contains("\n`````text\n"), "{}", ci.document(None).markdown());
+    assert!(
+        ci.document(&Checklist::default(), None).markdown().contains("\n`````text\n"),
+        "{}",
+        ci.document(&Checklist::default(), None).markdown()
+    );
 }
 
 #[test]
 fn programs_read_properties_and_what_became_of_them() {
-    let json = ci_json(&bad());
+    let json = Checklist::default().ci_json(&bad());
     assert_eq!((&json["exit"], &json["own"][1]["properties"][0]["status"]), (&5.into(), &"broken".into()));
     assert_eq!(json["fresh"]["scenarios"][0]["seeds"]["ran"], 40, "two rounds are one scenario");
     assert_eq!(json["regressions"]["cases"][1]["result"], "diverged");
-    assert_eq!(ci_json(&cut_short())["left-out"], "out of time: not all seeds were run for 2 scenarios");
+    assert_eq!(
+        Checklist::default().ci_json(&cut_short())["left-out"],
+        "out of time: not all seeds were run for 2 scenarios"
+    );
 }
 
 #[test]

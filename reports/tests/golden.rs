@@ -3,8 +3,8 @@
 use insta::assert_snapshot;
 use serde_json::Value;
 use shaketable_reports::{
-    Example, Found, Nondeterminism, Notice, Outcome, Pace, Seeds, Side, Sought, Split, Style, Summary, Tested, Unmet,
-    brief, human, json,
+    Checklist, Example, Found, Nondeterminism, Notice, Outcome, Pace, Seeds, Side, Sought, SplitPoint, Style, Summary,
+    Tested, Unmet,
 };
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
@@ -97,7 +97,7 @@ fn violated() -> Tested {
 
 fn got_away() -> Tested {
     Tested {
-        outcome: Outcome::GotAway,
+        outcome: Outcome::Missed,
         sought: Some(Sought { signature: "linearizability".to_owned(), within: 300, caught: None }),
         violations: vec![found("invariant/log-matching", Side::Own, 2)],
         ..tested("negative/reads-locally", 300)
@@ -106,7 +106,7 @@ fn got_away() -> Tested {
 
 fn right_violated() -> Tested {
     let mut scenario = caught("negative/forgets-vote", 4);
-    scenario.outcome = Outcome::RightViolated;
+    scenario.outcome = Outcome::ReferenceViolated;
     scenario.violations.push(found("invariant/election-safety", Side::Reference, 1));
     scenario
 }
@@ -143,11 +143,12 @@ fn inconclusive() -> Tested {
 }
 
 fn nondeterministic() -> Tested {
-    let split = Split::Event {
+    let split = SplitPoint::Event {
         event: 4_012,
         first: Some(r#"{"id":4012,"kind":"timer","node":"n3","t":812000417}"#.to_owned()),
         second: None,
-    };
+    }
+    .into();
     Tested {
         outcome: Outcome::Nondeterministic,
         wavering: Some(Nondeterminism {
@@ -180,12 +181,12 @@ fn without_never(text: &str) -> String {
 }
 
 fn plain(summary: &Summary) -> String {
-    without_never(&human(summary, Style::Plain))
+    without_never(&Checklist::default().human(summary, Style::Plain))
 }
 
 /// Removes the zeros from the coverage, because their number grows.
 fn pretty(summary: &Summary) -> String {
-    let mut report = json(summary);
+    let mut report = Checklist::default().json(summary);
     let prune = |part: &mut Value| {
         let numbers = part["coverage"].as_object_mut().expect("coverage has names");
         numbers.retain(|_, number| *number != 0);
@@ -218,13 +219,13 @@ fn a_violation_ends_with_the_line_that_reproduces_it() {
 #[test]
 fn colours_change_nothing_but_colours() {
     let mixed = summary(vec![violated(), nothing_tested(), caught("negative/forgets-vote", 16)]);
-    let colored = human(&mixed, Style::Color);
+    let colored = Checklist::default().human(&mixed, Style::Color);
     assert_snapshot!(without_never(&colored).replace('\x1b', "␛"));
     let mut bare = String::new();
     for (place, part) in colored.split('\x1b').enumerate() {
         bare.push_str(if place == 0 { part } else { part.split_once('m').expect("an escape ends").1 });
     }
-    assert_eq!(bare, human(&mixed, Style::Plain));
+    assert_eq!(bare, Checklist::default().human(&mixed, Style::Plain));
 }
 
 #[test]
@@ -294,14 +295,14 @@ fn programs_get_all_of_it() {
 fn runs_that_agree_when_traced_say_so() {
     let wavering = nondeterministic()
         .wavering
-        .map(|wavering| Nondeterminism { split: Split::Hidden { lines: 9_001 }, ..wavering });
+        .map(|wavering| Nondeterminism { split: SplitPoint::Hidden { lines: 9_001 }.into(), ..wavering });
     let text = plain(&summary(vec![Tested { wavering, ..nondeterministic() }]));
     assert!(text.contains("further runs with tracing were identical for 9,001 lines"), "{text}");
 }
 
 #[test]
 fn every_number_is_told_as_met_or_as_never_met() {
-    let report = human(&summary(vec![tested("raft/basic", 200)]), Style::Plain);
+    let report = Checklist::default().human(&summary(vec![tested("raft/basic", 200)]), Style::Plain);
     let (_, numbers) = report.split_once("coverage").expect("a table, then coverage");
     let (met, never) = numbers.split_once("not hit").expect("some were never met");
     let coverage = tested("raft/basic", 200).coverage;
@@ -318,7 +319,7 @@ fn a_sweep_in_full_says_what_went_wrong_first() {
         tested("raft/crashes", 200),
         caught("negative/forgets-vote", 17),
         Tested {
-            outcome: Outcome::GotAway,
+            outcome: Outcome::Missed,
             sought: Some(Sought { signature: "linearizability".to_owned(), within: 40, caught: None }),
             protocol: "raft/local-reads".to_owned(),
             ..tested("negative/local-reads", 40)
@@ -329,7 +330,8 @@ fn a_sweep_in_full_says_what_went_wrong_first() {
             ..tested("raft/partitions", 200)
         },
     ];
-    let document = summary(all).document(Some(Pace { elapsed: Span::secs(20), threads: 2 }));
+    let document =
+        summary(all).document(&Checklist::default(), Some(Pace { elapsed: Span::secs(20), threads: 2 }), None);
     let markdown = document.markdown();
     assert_snapshot!(markdown);
     assert!(markdown.find("raft/local-reads") < markdown.find("raft/forgets-vote"), "who got away comes first");
@@ -345,7 +347,7 @@ fn of_a_planted_bug_that_had_no_turn_nothing_is_claimed() {
         ..tested("negative/local-reads", 1)
     };
     let cut_short = Summary { interrupted: true, ..summary(vec![idle]) };
-    let markdown = cut_short.document(None).markdown();
+    let markdown = cut_short.document(&Checklist::default(), None, None).markdown();
     assert!(markdown.contains("| not yet, after 0 of 40 |") && markdown.contains("| not run |"), "{markdown}");
     assert!(!markdown.contains("| passed |"), "{markdown}");
 }
@@ -353,7 +355,10 @@ fn of_a_planted_bug_that_had_no_turn_nothing_is_claimed() {
 #[test]
 fn of_many_scenarios_each_folder_has_a_line_and_so_has_what_is_wrong() {
     let mut scenarios: Vec<Tested> = (0..12).map(|number| tested(&format!("raft/calm-{number}"), 100)).collect();
-    assert_eq!(brief(&summary(scenarios.clone()), Style::Plain), human(&summary(scenarios.clone()), Style::Plain));
+    assert_eq!(
+        Checklist::default().brief(&summary(scenarios.clone()), Style::Plain),
+        Checklist::default().human(&summary(scenarios.clone()), Style::Plain)
+    );
     scenarios.push(caught("negative/forgets-vote", 17));
     let violated = Tested {
         outcome: Outcome::Violated,
@@ -362,8 +367,8 @@ fn of_many_scenarios_each_folder_has_a_line_and_so_has_what_is_wrong() {
     };
     let unfinished = Tested { outcome: Outcome::Unfinished, ..tested("paxos/calm", 7) };
     let not_begun = Tested { seeds: Seeds { first: 0, asked: 100, ran: 0 }, ..unfinished.clone() };
-    let good = brief(&summary(scenarios.clone()), Style::Plain);
+    let good = Checklist::default().brief(&summary(scenarios.clone()), Style::Plain);
     scenarios.extend([violated, unfinished, Tested { name: "scenarios/ring/calm.toml".to_owned(), ..not_begun }]);
-    let interrupted = brief(&Summary { interrupted: true, ..summary(scenarios) }, Style::Plain);
+    let interrupted = Checklist::default().brief(&Summary { interrupted: true, ..summary(scenarios) }, Style::Plain);
     assert_snapshot!(format!("{good}\n\n{interrupted}"));
 }

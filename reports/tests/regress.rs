@@ -2,8 +2,8 @@
 
 use insta::assert_snapshot;
 use shaketable_reports::{
-    Case, Expects, Faithful, Kept, Matches, Past, Regressions, Replayed, Share, Style, kept_json, kept_text,
-    regressions, regressions_json,
+    Case, Checklist, Expects, Faithful, Kept, Matches, Past, Regressions, Replayed, Share, Style, kept_json, kept_text,
+    regressions_json,
 };
 use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Instant;
@@ -81,13 +81,13 @@ fn bad() -> Vec<Case> {
 
 #[test]
 fn cases_as_expected_are_a_line_each() {
-    assert_snapshot!(regressions(&all(good()), Style::Plain));
+    assert_snapshot!(Checklist::default().regressions(&all(good()), Style::Plain));
     assert_eq!(all(good()).exit().code(), 0);
 }
 
 #[test]
 fn what_is_not_as_expected_says_why_and_what_can_be_done() {
-    assert_snapshot!(regressions(&all([good(), bad()].concat()), Style::Plain));
+    assert_snapshot!(Checklist::default().regressions(&all([good(), bad()].concat()), Style::Plain));
 }
 
 #[test]

@@ -2,10 +2,15 @@
 
 use insta::assert_snapshot;
 use shaketable_reports::{
-    Bar, Expects, Faithful, Judgement, Left, Matches, Part, Past, Replayed, Share, Split, Style, replayed,
+    Bar, Expects, Faithful, Judgement, Left, Matches, Part, Past, Replayed, RunSummary, Share, Split, SplitPoint,
+    Style, replayed,
 };
 use shaketable_sim::run::{Checkpoint, Verdict, Violation};
 use shaketable_sim::time::Instant;
+
+fn report(replay: &Replayed) -> String {
+    replayed(replay, None, &RunSummary::new(None, None), true, Style::Plain)
+}
 
 fn violation(property: &str) -> Verdict {
     Verdict::Violation(Violation::new(
@@ -57,7 +62,7 @@ fn operations_that_contradict_each_other_are_drawn() {
     let long: Vec<Bar> =
         stale.iter().map(|bar| Bar { label: bar.label.replace(" 1", " 1000000090000001"), ..bar.clone() }).collect();
     let drawn = [stale, long].map(|operations| {
-        let text = replayed(&Replayed { operations, ..run(violation("read")) }, Style::Plain);
+        let text = report(&Replayed { operations, ..run(violation("read")) });
         assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
         text
     });
@@ -91,14 +96,14 @@ fn judged(replay: &Replayed) -> (Judgement, u8) {
 }
 
 fn last_line(replay: &Replayed) -> String {
-    replayed(replay, Style::Plain).lines().last().expect("a report has lines").to_owned()
+    report(replay).lines().last().expect("a report has lines").to_owned()
 }
 
 #[test]
 fn a_run_by_itself_tells_its_verdict() {
     let failing = run(violation("election-safety"));
     assert_eq!(judged(&failing), (Judgement::Alone, 1));
-    assert_snapshot!(replayed(&failing, Style::Plain));
+    assert_snapshot!(report(&failing));
     assert_eq!(judged(&run(Verdict::Pass)), (Judgement::Alone, 0));
     assert_eq!(last_line(&run(Verdict::Pass)), "pass");
     assert_eq!(run(Verdict::Inconclusive("too long".to_owned())).exit().code(), 3);
@@ -125,7 +130,7 @@ fn a_case_that_passes_is_fixed_if_what_led_to_the_violation_was_met_again() {
     let replay = Replayed { recorded: Some(parted), ..run(Verdict::Pass) };
     assert_eq!(judged(&replay), (Judgement::Fixed, 0));
     assert_eq!(last_line(&replay), "fixed: passes now; the recorded run violated invariant/election-safety");
-    assert_snapshot!(replayed(&replay, Style::Plain));
+    assert_snapshot!(report(&replay));
 }
 
 #[test]
@@ -133,7 +138,7 @@ fn a_pass_that_missed_a_fault_is_no_silent_pass() {
     let missed = ["fault 2 (hold { from = \"n1\", to = \"n2\" }) did nothing; when recorded it acted 3 times"];
     let replay = Replayed { recorded: Some(matched(&missed, &[])), ..run(Verdict::Pass) };
     assert_eq!(judged(&replay), (Judgement::Diverged, 5));
-    assert_snapshot!(replayed(&replay, Style::Plain));
+    assert_snapshot!(report(&replay));
     let replay = Replayed { recorded: Some(other()), ..run(Verdict::Pass) };
     assert_eq!(judged(&replay), (Judgement::Diverged, 5), "nothing is known of what was met again");
 }
@@ -167,7 +172,7 @@ fn a_case_that_breaks_something_else_says_what() {
 fn a_case_that_took_another_way_says_where_it_parted() {
     let replay = Replayed { recorded: Some(other()), ..run(violation("election-safety")) };
     assert_eq!(judged(&replay), (Judgement::Diverged, 5));
-    assert_snapshot!(replayed(&replay, Style::Plain));
+    assert_snapshot!(report(&replay));
 }
 
 #[test]
@@ -178,7 +183,7 @@ fn a_case_that_cannot_be_decided_is_neither_fixed_nor_failing() {
 
 #[test]
 fn two_runs_of_one_seed_outweigh_all_else() {
-    let split = Split::Event { event: 9, first: Some("{}".to_owned()), second: None };
+    let split = Split::from(SplitPoint::Event { event: 9, first: Some("{}".to_owned()), second: None });
     for recorded in [None, Some(same()), Some(other())] {
         let replay = Replayed { recorded, wavering: Some(split.clone()), ..run(Verdict::Pass) };
         assert_eq!(judged(&replay), (Judgement::Nondeterministic, 5));

@@ -8,7 +8,7 @@ use super::column::{Column, Content, Held, Transition, synced_until};
 use super::contents::cut;
 use super::frames::{self, Episode};
 use super::narration::{self, listed};
-use super::{Annotations, Failure, Lifeline, lanes, rounded};
+use super::{Failure, Lifeline, lanes, rounded};
 use crate::recording::{LaneAt, LaneKind, Place};
 
 const MAX_NODES: usize = 9;
@@ -102,10 +102,10 @@ impl<'a> Track<'a> {
     }
 }
 
-pub(super) fn figure(failure: &Failure<'_>, annotations: &Annotations) -> Option<Figure> {
+pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
     let is_stall = failure.stall.is_some();
     let (episodes, subject) = match (&failure.dispute, &failure.stall) {
-        (Some(dispute), _) => (frames::of_dispute(failure, annotations, dispute), dispute.columns.clone()),
+        (Some(dispute), _) => (frames::of_dispute(failure, dispute), dispute.columns.clone()),
         // The counters of a ring say nothing about its keys.
         (_, Some(stall)) if failure.data.rings.is_empty() => (frames::of_stall(failure, stall), stall.columns(failure)),
         _ => return None,

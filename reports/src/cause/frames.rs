@@ -8,7 +8,7 @@ use super::decisive::reads;
 use super::dispute::{ChangeKind, DataChange, Dispute};
 use super::narration::{self, actor, is_volatile, listed};
 use super::stall::Stall;
-use super::{Annotations, Failure, rounded};
+use super::{Failure, rounded};
 use crate::recording::{LaneKind, Part, Place};
 
 const MAX_FRAMES: usize = 4;
@@ -81,12 +81,8 @@ impl<'a> Episode<'a> {
 }
 
 /// Returns the frames of a violation with a subject.
-pub(super) fn of_dispute<'a>(
-    failure: &Failure<'a>,
-    annotations: &Annotations,
-    dispute: &Dispute<'a>,
-) -> Vec<Episode<'a>> {
-    let mut remarks = remarks(failure, annotations, dispute);
+pub(super) fn of_dispute<'a>(failure: &Failure<'a>, dispute: &Dispute<'a>) -> Vec<Episode<'a>> {
+    let mut remarks = remarks(failure, dispute);
     remarks.compact_sort_by_key(|(place, _)| *place);
     let (mut episodes, mut remarks) = (Vec::<Episode<'a>>::new(), remarks.into_iter().peekable());
     for change in dispute.changes.iter().map(Some).chain([None]) {
@@ -117,7 +113,7 @@ pub(super) fn of_dispute<'a>(
 }
 
 /// Describes the events that the violation names, and that change none of the disputed data.
-fn remarks(failure: &Failure<'_>, annotations: &Annotations, dispute: &Dispute<'_>) -> Vec<(Place, String)> {
+fn remarks(failure: &Failure<'_>, dispute: &Dispute<'_>) -> Vec<(Place, String)> {
     let recording = failure.recording;
     let mut remarks = Vec::new();
     let on_node = |place: &Place| recording.lane(failure.lane(*place)).kind == LaneKind::Node;
@@ -134,7 +130,7 @@ fn remarks(failure: &Failure<'_>, annotations: &Annotations, dispute: &Dispute<'
         remarks.push((served, format!("{node} answers {} {} with {answer}", operation.id, operation.asked)));
     }
     for place in failure.violation.against.iter().filter(|place| dispute.changes_of(**place).next().is_none()) {
-        let what = annotations.conflicts.iter().find(|(number, _)| *number == recording.event(*place).number);
+        let what = failure.recording.conflicts.iter().find(|(number, _)| *number == recording.event(*place).number);
         let node = actor(failure, failure.lane(*place), *place);
         remarks.extend(what.filter(|_| *place != failure.shown).map(|(_, what)| (*place, format!("{node} {what}"))));
     }

@@ -1,6 +1,6 @@
 //! What each node is for, and its state at an event.
 
-use super::{Annotations, Failure};
+use super::Failure;
 use crate::recording::{LaneAt, LaneKind, Place, Recording, Stop};
 
 /// The state of a node, as its lifeline shows it.
@@ -44,9 +44,9 @@ struct Activity<'a> {
 }
 
 /// The kind of each lane: the one that the protocol declares, or else the [`inferred`] one.
-pub(crate) fn kinds(recording: &Recording, annotations: &Annotations) -> Vec<String> {
+pub(crate) fn kinds(recording: &Recording) -> Vec<String> {
     let kind = |(lane, inferred): (&crate::recording::Lane, String)| {
-        let declared = annotations.node_kinds.iter().find(|(node, _)| *node == lane.name);
+        let declared = recording.node_kinds.iter().find(|(node, _)| *node == lane.name);
         // The name of a service's node already contains its kind: `db`, `api-2`.
         let is_in_name =
             |kind: &str| lane.name.strip_prefix(kind).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));

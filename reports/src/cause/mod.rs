@@ -44,11 +44,10 @@ mod tests;
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::Availability;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::recording::data::ClusterData;
-use crate::recording::{Band, Down, Event, LaneAt, Omitted, Operation, Origin, Place, Recording, Violation};
+use crate::recording::{Band, Down, Event, LaneAt, Operation, Origin, Place, Recording, Violation};
 use crate::traffic::Traffic;
 use crate::traffic::suspects::{self, Suspect};
 use acknowledgement::EarlyAcknowledgement;
@@ -66,70 +65,6 @@ const FULL: u64 = 1_000;
 
 /// The most nodes that get lanes only because one fault hits them.
 const MAX_TARGETS: usize = 5;
-
-/// Facts about a run that a [`Recording`] has no field for.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub struct Annotations {
-    /// Description of the planted bug.
-    pub bug: Option<String>,
-    /// Number of simulated events. A trace omits those without effect, such as cancelled timers.
-    pub(crate) events: Option<u64>,
-    /// Results that the culprit could have returned.
-    expected: Vec<String>,
-    /// What the node did in each conflicting event, by the event's number.
-    conflicts: Vec<(u64, String)>,
-    /// The nodes that have a declared kind, each with that kind.
-    node_kinds: Vec<(String, String)>,
-    /// Whether experiments have shown that the violation needs each fault that had an effect.
-    has_minimal_faults: bool,
-    /// What a control run has shown about the cause, and how to respond.
-    pub(crate) advice: Option<String>,
-    /// The events that injected faults without an effect.
-    pub(crate) ineffective_faults: Vec<Place>,
-    /// The events whose details the reader dropped.
-    pub(crate) omitted: Omitted,
-    pub(crate) traffic: Traffic,
-    pub(crate) data: ClusterData,
-    /// For each sync that releases messages, the event whose handler sent each of them.
-    pub(crate) senders: BTreeMap<Place, Vec<Place>>,
-    /// The command that shrinks the run, if it is long.
-    #[doc(hidden)]
-    pub shrink: Option<String>,
-    pub(crate) availability: Option<Availability>,
-    /// Whether the run has passed although no client observed a timely recovery.
-    #[doc(hidden)]
-    pub is_recovery_unobserved: bool,
-}
-
-impl Annotations {
-    /// The requests that programs have exchanged.
-    #[doc(hidden)]
-    pub fn traffic(&self) -> &Traffic {
-        &self.traffic
-    }
-
-    /// Reads the header of a trace. It has no node kinds if the protocol declares none.
-    pub(crate) fn read_header(&mut self, header: &Value) {
-        for (kind, nodes) in header["node-kinds"].as_object().into_iter().flatten() {
-            let nodes = nodes.as_array().into_iter().flatten().filter_map(Value::as_str);
-            self.node_kinds.extend(nodes.map(|node| (node.to_owned(), kind.clone())));
-        }
-    }
-
-    /// Reads the footer of a trace. Older traces lack some of its keys.
-    pub(crate) fn read_footer(&mut self, footer: &Value) {
-        let list = |path: &str| footer.pointer(path).and_then(Value::as_array).into_iter().flatten();
-        let conflict = |earlier: &Value| Some((earlier["event"].as_u64()?, earlier["what"].as_str()?.to_owned()));
-        self.availability = serde_json::from_value(footer["availability"].clone()).ok();
-        self.is_recovery_unobserved = footer["recovery-unobserved"] == true;
-        self.events = footer["events"].as_u64();
-        self.has_minimal_faults = footer["minimal-faults"] == true;
-        self.advice = footer["advice"].as_str().map(str::to_owned);
-        self.expected = list("/history/expected").filter_map(Value::as_str).map(str::to_owned).collect();
-        self.conflicts = list("/verdict/violation/against").filter_map(conflict).collect();
-    }
-}
 
 /// A violation with the events that led to it.
 pub(crate) struct Explanation {
@@ -216,8 +151,8 @@ struct Failure<'a> {
 }
 
 impl<'a> Failure<'a> {
-    fn new(recording: &'a Recording, annotations: &'a Annotations) -> Option<Failure<'a>> {
-        let Annotations { traffic, ineffective_faults, data, senders, .. } = annotations;
+    fn new(recording: &'a Recording) -> Option<Failure<'a>> {
+        let Recording { traffic, ineffective_faults, data, senders, .. } = recording;
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
         let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
@@ -338,23 +273,23 @@ impl<'a> Failure<'a> {
 }
 
 /// The events of the causal slice, in order. Empty if there is no violation.
-pub(crate) fn events(recording: &Recording, annotations: &Annotations) -> Vec<Place> {
-    Failure::new(recording, annotations).map_or(Vec::new(), |failure| failure.slice().into_keys().collect())
+pub(crate) fn events(recording: &Recording) -> Vec<Place> {
+    Failure::new(recording).map_or(Vec::new(), |failure| failure.slice().into_keys().collect())
 }
 
 /// The events that a slice is built around, in order. Finding them needs few details.
-pub(crate) fn landmarks(recording: &Recording, annotations: &Annotations) -> Vec<Place> {
-    let Some(failure) = Failure::new(recording, annotations) else { return Vec::new() };
+pub(crate) fn landmarks(recording: &Recording) -> Vec<Place> {
+    let Some(failure) = Failure::new(recording) else { return Vec::new() };
     let decisive = failure.decisive();
     let is_landmark = |(place, event): &(Place, &Event)| decisive.contains_key(place) || failure.involves(event);
     recording.placed().filter(is_landmark).map(|(place, _)| place).collect()
 }
 
 /// Explains the violation of a run, if it has one.
-pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Option<Explanation> {
-    let failure = Failure { lacks_details: annotations.omitted.count > 0, ..Failure::new(recording, annotations)? };
+pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
+    let failure = Failure { lacks_details: recording.omitted.count > 0, ..Failure::new(recording)? };
     let slice = failure.slice();
-    let steps = steps::Steps::new(&failure, annotations, &slice);
+    let steps = steps::Steps::new(&failure, &slice);
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
     for row in &mut rows {
         row.step = steps.of(row);
@@ -374,7 +309,7 @@ pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Optio
     for row in &mut rows {
         row.lifelines = lanes.iter().map(|lane| lanes::lifeline(&failure, *lane, row.event)).collect();
     }
-    let (summary, figure) = (summary::summarize(&failure, annotations, &rows), figure::figure(&failure, annotations));
+    let (summary, figure) = (summary::summarize(&failure, &rows), figure::figure(&failure));
     Some(Explanation { summary, figure, lanes, rows })
 }
 
@@ -410,11 +345,11 @@ fn notes<'a>(line: &'a Value, prefix: &'a str) -> impl Iterator<Item = &'a str> 
 }
 
 /// Returns the rows that explain a violation, as a JSON array.
-pub fn explanation_json(recording: &Recording, annotations: &Annotations) -> Value {
+pub fn explanation_json(recording: &Recording) -> Value {
     let json = |row: Row| {
         let (event, (step, why)) = (recording.event(row.event), row.step.unzip());
         let (text, is_cause) = (why.unwrap_or(row.text), row.weight == Weight::Cause);
         json!({ "event": event.number, "at": event.at, "step": step, "text": text, "is-cause": is_cause })
     };
-    explain(recording, annotations).into_iter().flat_map(|explanation| explanation.rows).map(json).collect()
+    explain(recording).into_iter().flat_map(|explanation| explanation.rows).map(json).collect()
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::decisive::{Chosen, Reason};
-use super::{Annotations, Failure, Mark, Row, explain, logs, notes};
+use super::{Failure, Mark, Row, explain, logs, notes};
 use crate::recording::{LaneAt, Place, Recording};
 use crate::traffic::suspects::Suspect;
 use crate::traffic::{Endpoints, Part};
@@ -29,8 +29,8 @@ impl Request {
 }
 
 /// Returns the requests that most likely explain a violation of programs, as a JSON array.
-pub fn suspects_json(recording: &Recording, annotations: &Annotations) -> Value {
-    let requests = explain(recording, annotations).map(|explanation| explanation.summary.requests);
+pub fn suspects_json(recording: &Recording) -> Value {
+    let requests = explain(recording).map(|explanation| explanation.summary.requests);
     requests.iter().flatten().map(Request::json).collect()
 }
 

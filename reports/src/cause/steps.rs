@@ -4,7 +4,7 @@ use shaketable_sim::sort::CompactSort;
 
 use super::contents::{body, cut, record};
 use super::decisive::{Chosen, Reason, unsynced};
-use super::{Annotations, Failure, Mark, Row, effects, faults, lanes, narration, rounded, rows, senders};
+use super::{Failure, Mark, Row, effects, faults, lanes, narration, rounded, rows, senders};
 use crate::recording::{Fate, LaneAt, Operation, Part, Place, Stop};
 
 /// Maximum length of a description that repeats a row, in characters.
@@ -12,15 +12,14 @@ const BRIEF: usize = 180;
 
 pub(super) struct Steps<'a> {
     failure: &'a Failure<'a>,
-    annotations: &'a Annotations,
     slice: &'a Chosen,
     /// The kind of each lane, by its behaviour.
     kinds: Vec<String>,
 }
 
 impl<'a> Steps<'a> {
-    pub(super) fn new(failure: &'a Failure<'a>, annotations: &'a Annotations, slice: &'a Chosen) -> Steps<'a> {
-        Steps { failure, annotations, slice, kinds: lanes::inferred(failure.recording) }
+    pub(super) fn new(failure: &'a Failure<'a>, slice: &'a Chosen) -> Steps<'a> {
+        Steps { failure, slice, kinds: lanes::inferred(failure.recording) }
     }
 
     fn number(&self, place: Place) -> usize {
@@ -71,7 +70,7 @@ impl<'a> Steps<'a> {
             Reason::Answered(index) => self.answered(failure.operations[index], row),
             Reason::Conflict if row.event == failure.shown => return None,
             Reason::Conflict => {
-                let conflicts = self.annotations.conflicts.iter().filter(|(number, _)| *number == event.number);
+                let conflicts = self.failure.recording.conflicts.iter().filter(|(number, _)| *number == event.number);
                 let what: Vec<&str> = conflicts.map(|(_, what)| what.as_str()).collect();
                 let is_told =
                     self.slice[&row.event].iter().any(|it| matches!(it, Reason::Changed | Reason::Answered(_)));
@@ -221,7 +220,7 @@ impl<'a> Steps<'a> {
     fn returned(&self, operation: &Operation, row: &Row) -> String {
         let subject = format!("{} {}", operation.id, cut(&operation.asked, BRIEF));
         let by = row.from.map(|node| format!(" from {}", self.failure.name(node))).unwrap_or_default();
-        let expected = match &self.annotations.expected[..] {
+        let expected = match &self.failure.recording.expected[..] {
             expected @ [_, ..] if operation.part == Some(Part::Culprit) => {
                 format!("; expected {}", super::alternatives(expected))
             }

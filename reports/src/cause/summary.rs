@@ -1,7 +1,7 @@
 //! The summary of a violation: the anomaly's name, the values, the faults and the notation.
 
 use super::decisive::{before_violation, reads};
-use super::{Annotations, Failure, Request, Row, faults, requests, rounded};
+use super::{Failure, Request, Row, faults, requests, rounded};
 use crate::recording::{Fate, Operation, Part};
 
 pub(crate) struct Summary {
@@ -51,20 +51,20 @@ const ISOLATION: [(&str, &str); 7] = [
     ("G2-item", "Write skew"),
 ];
 
-pub(super) fn summarize(failure: &Failure<'_>, annotations: &Annotations, rows: &[Row]) -> Summary {
+pub(super) fn summarize(failure: &Failure<'_>, rows: &[Row]) -> Summary {
     let culprit = failure.operations.iter().copied().find(|operation| operation.part == Some(Part::Culprit));
     let before = || before_violation(failure);
     let shown = before().filter(|band| rows.iter().any(|row| row.event == band.event));
     let faults: Vec<String> =
         shown.map(|band| format!("{} at {}", faults::label(&band.kind, &band.what), rounded(band.from))).collect();
     Summary {
-        anomaly: anomaly(failure, culprit, &annotations.expected),
-        expected: (!annotations.expected.is_empty()).then(|| super::alternatives(&annotations.expected)),
+        anomaly: anomaly(failure, culprit, &failure.recording.expected),
+        expected: (!failure.recording.expected.is_empty()).then(|| super::alternatives(&failure.recording.expected)),
         actual: culprit.and_then(|culprit| culprit.answer.clone()),
         operations: failure.operations.iter().map(|operation| (*operation).clone()).collect(),
         other_faults: before().count() - faults.len(),
         faults,
-        has_minimal_faults: annotations.has_minimal_faults,
+        has_minimal_faults: failure.recording.has_minimal_faults,
         requests: requests::summarize(failure),
         notation: notation(failure, rows),
     }

@@ -15,15 +15,14 @@ fn crash(id: u64, node: &str, unsynced: Value) -> Value {
 
 /// A write that is acknowledged before it is synced, lost in a crash, and missed by a read. Between
 /// them, `noise` events of another node change its state.
-fn lost_write(noise: u64) -> (Recording, Annotations) {
+fn lost_write(noise: u64) -> Recording {
     read_with(Reader::new(), &lost_write_lines(noise))
 }
 
-fn read_with(mut reader: Reader, lines: &[Value]) -> (Recording, Annotations) {
+fn read_with(mut reader: Reader, lines: &[Value]) -> Recording {
     reader.line(&json!({ "trace": 1, "scenario": "a.toml", "protocol": "raft", "seed": 7 })).unwrap();
     lines.iter().for_each(|line| reader.line(line).unwrap());
-    let annotations = reader.annotations();
-    (reader.finish().unwrap(), annotations)
+    reader.finish().unwrap()
 }
 
 fn lost_write_lines(noise: u64) -> Vec<Value> {
@@ -61,25 +60,25 @@ fn steps(explanation: &Explanation) -> Vec<&str> {
 
 #[test]
 fn the_terminal_shows_the_rows_and_explains_the_decisive_ones() {
-    let (recording, annotations) = lost_write(0);
-    insta::assert_snapshot!(causal_slice(&recording, &annotations, 100, Style::Plain));
-    let narrow = causal_slice(&recording, &annotations, 50, Style::Plain);
+    let recording = lost_write(0);
+    insta::assert_snapshot!(causal_slice(&recording, 100, Style::Plain));
+    let narrow = causal_slice(&recording, 50, Style::Plain);
     assert!(narrow.lines().all(|line| line.chars().count() <= 50), "{narrow}");
 }
 
 #[test]
 fn unrelated_events_displace_no_decisive_one() {
     let [quiet, noisy] = [0, 5_000].map(|noise| {
-        let (recording, annotations) = lost_write(noise);
-        explain(&recording, &annotations).unwrap()
+        let recording = lost_write(noise);
+        explain(&recording).unwrap()
     });
     assert_eq!(steps(&quiet), steps(&noisy));
     assert!(steps(&noisy).len() == 6 && noisy.rows.len() <= ranking::ROWS, "{:?}", steps(&noisy));
 }
 
 #[test]
-fn a_trace_without_annotations_is_explained_without_expected_values() {
-    let summary = explain(&lost_write(0).0, &Annotations::default()).unwrap().summary;
+fn a_trace_without_expected_values_is_explained() {
+    let summary = explain(&Recording { expected: Vec::new(), ..lost_write(0) }).unwrap().summary;
     assert_eq!((summary.expected, summary.actual.as_deref()), (None, Some("none")));
     assert_eq!(summary.faults, ["crash n2 at 5ms"]);
 }
@@ -96,9 +95,7 @@ fn anomalies_are_named_by_the_results() {
         let violation = json!({ "check": "linearizability", "property": "p", "at": 99, "story": [] });
         let history = json!({ "culprit": format!("c1#{}", operations.len()), "expected": [expected] });
         let footer = json!({ "verdict": { "violation": violation }, "history": history });
-        let mut annotations = Annotations::default();
-        annotations.read_footer(&footer);
-        explain(&read(&[lines, vec![footer]].concat()), &annotations).unwrap().summary.anomaly
+        explain(&read(&[lines, vec![footer]].concat())).unwrap().summary.anomaly
     };
     assert_eq!(anomaly(&[("put k1 1", "ok"), ("put k1 2", "ok"), ("get k1", "1")], "2"), "Stale read");
     assert_eq!(anomaly(&[("put k2 5", "ok"), ("get k1", "5")], "none"), "Non-linearizable read");
@@ -124,7 +121,7 @@ fn a_program_is_explained_by_its_log_and_its_lost_file_operations() {
     lines.push(log(200, "panic: entry 3 is missing"));
     let violation = json!({ "check": "panic", "property": "exit", "at": 200 * MS, "story": [] });
     lines.push(json!({ "verdict": { "violation": violation } }));
-    let explanation = explain(&read(&lines), &Annotations::default()).unwrap();
+    let explanation = explain(&read(&lines)).unwrap();
     let expected = [
         "Fault: crash n1. n1 loses unsynced data: 3 writes to wal: 90 bytes.",
         "n1 restarts with 0 records on disk.",
@@ -139,7 +136,7 @@ fn a_program_is_explained_by_its_log_and_its_lost_file_operations() {
 fn every_slice_has_its_violation_and_conflicts_and_is_the_same_everywhere() {
     let mut violated = 0;
     for recording in (0..40).map(|seed| random::recording(seed, 300)) {
-        let Some(Explanation { rows, lanes, .. }) = explain(&recording, &Annotations::default()) else { continue };
+        let Some(Explanation { rows, lanes, .. }) = explain(&recording) else { continue };
         violated += 1;
         let violation = recording.violation().unwrap();
         let numbered = |place: &Place| rows.iter().any(|row| row.event == *place && row.step.is_some());
@@ -147,7 +144,7 @@ fn every_slice_has_its_violation_and_conflicts_and_is_the_same_everywhere() {
         assert_eq!(rows.iter().map(|row| row.event).collect::<Vec<_>>(), recording.telling());
         assert!(rows.iter().filter_map(|row| row.step.as_ref()).zip(1..).all(|(step, number)| step.0 == number));
         assert!(rows.iter().all(|row| row.lifelines.len() == lanes.len()));
-        let text = causal_slice(&recording, &Annotations::default(), 80, Style::Plain);
+        let text = causal_slice(&recording, 80, Style::Plain);
         assert!(!text.contains(|letter: char| letter.is_control() && letter != '\n'), "{text:?}");
     }
     assert!(violated > 5, "{violated}");
@@ -200,22 +197,22 @@ fn lanes_are_named_by_what_their_nodes_do() {
         event(3, "request", "n3", "peer", json!([{ "send": "n2", "msg": "Write", "body": { "write": 1 } }])),
         grouped,
     ]);
-    assert_eq!(lanes::kinds(&recording, &Annotations::default()), ["server", "storage", "front end", "groups 1–2", ""]);
+    assert_eq!(lanes::kinds(&recording), ["server", "storage", "front end", "groups 1–2", ""]);
 }
 
 #[test]
 fn a_second_pass_recovers_the_details_of_early_decisive_events() {
     let (lines, limit) = (lost_write_lines(3000), 2000);
-    let (whole, all) = read_with(Reader::new(), &lines);
-    let (first, annotations) = read_with(Reader::with_last_details(limit), &lines);
+    let whole = read_with(Reader::new(), &lines);
+    let first = read_with(Reader::with_last_details(limit), &lines);
     let details = |recording: &Recording| recording.events.iter().filter(|event| !event.detail.is_empty()).count();
-    assert!(details(&first) < 200 && details(&first) + annotations.omitted.count == details(&whole));
+    assert!(details(&first) < 200 && details(&first) + first.omitted.count == details(&whole));
     assert_eq!(first.events[2].detail, "", "the lost write");
 
-    let (second, annotations) = read_with(Reader::for_violation(&first, &annotations, limit).unwrap(), &lines);
+    let second = read_with(Reader::for_violation(&first, limit).unwrap(), &lines);
     assert!(details(&second) < 600);
-    assert_eq!(steps(&explain(&second, &annotations).unwrap()), steps(&explain(&whole, &all).unwrap()));
-    assert!(Reader::for_violation(&whole, &all, limit).is_none());
+    assert_eq!(steps(&explain(&second).unwrap()), steps(&explain(&whole).unwrap()));
+    assert!(Reader::for_violation(&whole, limit).is_none());
 }
 
 #[test]
@@ -244,7 +241,7 @@ fn replication_does_not_displace_the_messages_of_an_application() {
     };
     let violation = json!({ "check": "invariant", "property": "p", "at": 60, "story": ["It is so."] });
     let lines: Vec<Value> = (1..=60).map(message).chain([json!({ "verdict": { "violation": violation } })]).collect();
-    let rows = explain(&read(&lines), &Annotations::default()).unwrap().rows;
+    let rows = explain(&read(&lines)).unwrap().rows;
     let count = |label: &str| rows.iter().filter(|row| row.label == label).count();
     assert_eq!((count("Take"), count("Append")), (12, 5));
 }

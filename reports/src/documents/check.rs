@@ -2,9 +2,9 @@
 
 use shaketable_sim::sort::CompactSort;
 
+use crate::Exit;
 use crate::documents::format::{Cell, Details, Document, Part, Section, Table, details_that_fit};
 use crate::results::check::Checked;
-use crate::results::exit::Exit;
 use crate::text::check::{checked_in_full, wrong};
 use crate::text::{Style, Tint, counted, grouped};
 
@@ -26,7 +26,7 @@ impl Checked {
             _ => (tint(exit), format!("{} of {histories} hold", grouped(good))),
         };
         let mut worst: Vec<&Checked> = all.iter().collect();
-        worst.compact_sort_by_key(|one| std::cmp::Reverse(one.exit().weight()));
+        worst.compact_sort_by_key(|one| std::cmp::Reverse(one.exit()));
         let texts = worst.iter().filter(|one| one.exit() != Exit::Pass).map(|one| Details {
             tint: tint(one.exit()),
             title: one.name.clone(),

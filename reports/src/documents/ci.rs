@@ -2,22 +2,16 @@
 
 use super::sweep::{by_signature, facts, of_scenarios, unchecked};
 use super::timeline::with_timelines;
+use crate::Exit;
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit};
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined, Status};
-use crate::results::exit::Exit;
 use crate::results::summary::{Outcome, Tested};
 use crate::text::{Tint, grouped};
 
 impl Ci {
     /// The full report of all checks.
-    pub fn document(&self, pace: Option<Pace>) -> Document {
-        self.document_with(&Checklist::default(), pace)
-    }
-
-    /// The same, with the properties that were not checked.
-    #[doc(hidden)]
-    pub fn document_with(&self, checklist: &Checklist, pace: Option<Pace>) -> Document {
+    pub fn document(&self, checklist: &Checklist, pace: Option<Pace>) -> Document {
         let fresh = self.fresh.iter().flat_map(|fresh| &fresh.scenarios);
         let examined: Vec<&Examined> = self.own.iter().chain(fresh).collect();
         let tested: Vec<&Tested> = examined.iter().map(|examined| &examined.tested).collect();

@@ -6,22 +6,15 @@ use super::coverage::exercised;
 use super::triage;
 use crate::documents::format::{Axis, Cell, Document, Part, Plot, Section, Series, Table, details_that_fit};
 use crate::program::without_settings;
-use crate::results::hunt::{Canary, Finding, Hunted, HuntedScenario};
-use crate::results::hunt_details::FindingDetails;
+use crate::results::hunt::{Canary, Hunted, HuntedScenario};
 use crate::results::triage::Triage;
 use crate::text::hunt::{finding_block, runs, sentence, unusable_runs};
 use crate::text::report_block::Block;
 use crate::text::{Style, Tint, counted, grouped, long_span};
 
 impl Hunted {
-    /// The full report of the hunt.
-    pub fn document(&self) -> Document {
-        self.document_with(&[], None)
-    }
-
-    /// The same, with the details of each finding and the sections for triage.
-    #[doc(hidden)]
-    pub fn document_with(&self, details: &[FindingDetails], triage: Option<&Triage>) -> Document {
+    /// The full report of the hunt, with the sections for triage if that is given.
+    pub fn document(&self, triage: Option<&Triage>) -> Document {
         let (tint, found) = sentence(self);
         let simulated =
             self.grounds.iter().fold(shaketable_sim::time::Span::ZERO, |sum, scenario| sum + scenario.simulated);
@@ -35,7 +28,7 @@ impl Hunted {
         facts.extend(self.shown_canaries().map(|canary| fact("canary", canary_text(canary))));
         facts.splice(0..0, triage.and_then(Triage::counts).map(|counts| fact("failures", counts)));
         let mut sections: Vec<Section> = triage.into_iter().flat_map(triage::sections).collect();
-        sections.extend(finds(self, details, triage));
+        sections.extend(finds(self, triage));
         let captioned: Vec<_> =
             self.grounds.iter().map(|scenario| (scenario.name.clone(), &scenario.coverage)).collect();
         sections.extend(super::evidence::section(&captioned));
@@ -65,13 +58,12 @@ fn canary_text(canary: &Canary) -> String {
 }
 
 /// The violations as a table, unexpected ones first, followed by their details.
-fn finds(hunted: &Hunted, details: &[FindingDetails], triage: Option<&Triage>) -> Option<Section> {
-    let mut findings: Vec<Finding<'_>> = hunted.findings(details).collect();
-    findings.compact_sort_by_key(|(finding, _)| finding.expected);
+fn finds(hunted: &Hunted, triage: Option<&Triage>) -> Option<Section> {
+    let mut findings: Vec<_> = hunted.prey.iter().collect();
+    findings.compact_sort_by_key(|finding| finding.expected);
     let mut table = Table::new(["violation", "protocol", "#runs", "first found in", "#fewest events", "reproduce"]);
-    let untriaged =
-        findings.iter().filter(|(finding, details)| (finding.expected && details.known.is_none()) || triage.is_none());
-    table.rows.extend(untriaged.map(|(finding, _)| {
+    let untriaged = findings.iter().filter(|finding| (finding.expected && finding.known.is_none()) || triage.is_none());
+    table.rows.extend(untriaged.map(|finding| {
         let first = finding.first.as_ref();
         let first = first
             .map_or("an existing case".to_owned(), |first| format!("run {} of {}", grouped(first.run), first.scenario));
@@ -86,7 +78,7 @@ fn finds(hunted: &Hunted, details: &[FindingDetails], triage: Option<&Triage>) -
     }));
     let mut all: Vec<Block> = findings
         .iter()
-        .filter(|(finding, _)| !finding.expected)
+        .filter(|finding| !finding.expected)
         .map(|&finding| finding_block(finding, Style::Plain))
         .collect();
     all.extend(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, Style::Plain)));

@@ -21,24 +21,8 @@ use crate::text::{Style, Tint, counted, grouped, long_span};
 const MOST_SEEDS: u64 = 1 << 14;
 
 impl Summary {
-    /// The full report of the sweep.
-    pub fn document(&self, pace: Option<Pace>) -> Document {
-        self.build(&Checklist::default(), pace, None)
-    }
-
-    /// The same, with the properties that were not checked.
-    #[doc(hidden)]
-    pub fn document_with(&self, checklist: &Checklist, pace: Option<Pace>) -> Document {
-        self.build(checklist, pace, None)
-    }
-
-    /// The same, with the sections for triage.
-    #[doc(hidden)]
-    pub fn triage_document(&self, checklist: &Checklist, pace: Option<Pace>, triage: &Triage) -> Document {
-        self.build(checklist, pace, Some(triage))
-    }
-
-    fn build(&self, checklist: &Checklist, pace: Option<Pace>, triage: Option<&Triage>) -> Document {
+    /// The full report of the sweep, with the sections for triage if that is given.
+    pub fn document(&self, checklist: &Checklist, pace: Option<Pace>, triage: Option<&Triage>) -> Document {
         let all: Vec<&Tested> = self.scenarios.iter().collect();
         let mut sections: Vec<Section> = triage.into_iter().flat_map(triage::sections).collect();
         sections.extend(match triage {
@@ -109,7 +93,7 @@ pub(super) fn of_scenarios(groups: &[(&'static str, &[&Tested])], with_propertie
 /// The details of unexpected results.
 fn details(all: &[&Tested]) -> Vec<Part> {
     let mut worst: Vec<&&Tested> = all.iter().collect();
-    worst.compact_sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
+    worst.compact_sort_by_key(|tested| Reverse(tested.outcome.exit()));
     let texts = worst.into_iter().flat_map(|tested| {
         let blocks = failure::blocks(tested, all.len() == 1, Style::Plain).into_iter().rev();
         blocks.map(|block| {
@@ -219,7 +203,7 @@ fn overview(all: &[&Tested]) -> Table {
         Table::new(["scenario", "result", "#seeds", "#simulated", "#operations", "#events", "#faults", "#effective"]);
     let most = all.iter().map(|tested| tested.coverage.events).max().unwrap_or(0);
     let mut all = all.to_vec();
-    all.compact_sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
+    all.compact_sort_by_key(|tested| Reverse(tested.outcome.exit()));
     table.rows.extend(all.iter().map(|tested| {
         let crate::text::Cell { text, tint } = result(tested);
         let coverage = &tested.coverage;

@@ -4,7 +4,6 @@ use shaketable_sim::sort::CompactSort;
 
 use super::mermaid::render;
 use super::view::View;
-use crate::cause::Annotations;
 use crate::recording::{Place, Recording};
 use crate::text::grouped;
 
@@ -57,13 +56,7 @@ impl Limit {
     /// these are the events that [explain](Recording::telling) it and the last ones before it. Of
     /// any other run they are the first ones.
     pub fn fit(self, recording: &Recording, places: &[Place]) -> Vec<Place> {
-        self.fit_with(recording, &Annotations::default(), places)
-    }
-
-    /// Like [`fit`](Self::fit), but also prefers the suspect requests of programs.
-    #[doc(hidden)]
-    pub fn fit_with(self, recording: &Recording, annotations: &Annotations, places: &[Place]) -> Vec<Place> {
-        let telling = recording.telling_with(annotations);
+        let telling = recording.telling();
         let shown = recording.violation().and_then(|violation| violation.event).unwrap_or(Place(0));
         let rank = |place: Place| (!telling.contains(&place), place > shown, place.0.abs_diff(shown.0));
         let mut ranked: Vec<_> = places.iter().map(|&place| (rank(place), place)).collect();

@@ -3,14 +3,14 @@
 use serde_json::{Value, json};
 
 use crate::cause::contents::cut;
-use crate::cause::{Annotations, Explanation, Lifeline, Mark, Request, Row, explain, rounded};
+use crate::cause::{Explanation, Lifeline, Mark, Request, Row, explain, rounded};
 use crate::recording::{Fate, Operation, Part, Recording};
 
 /// A longer result would push the faults out of view. Its event has all of it.
 const MAX_RESULT: usize = 48;
 
-pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<Value> {
-    let Explanation { summary, figure, lanes, rows } = explain(recording, annotations)?;
+pub(super) fn cause(recording: &Recording) -> Option<Value> {
+    let Explanation { summary, figure, lanes, rows } = explain(recording)?;
     let operation = |operation: &Operation| {
         let unanswered = if operation.fate == Fate::Failed { "failed" } else { "unknown" };
         json!({
@@ -30,8 +30,8 @@ pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<
         "faults": summary.faults,
         "otherFaults": summary.other_faults,
         "hasMinimalFaults": summary.has_minimal_faults,
-        "advice": annotations.advice,
-        "shrink": annotations.shrink,
+        "advice": recording.advice,
+        "shrink": recording.shrink,
         "figure": figure,
         "requests": summary.requests.iter().map(Request::json).collect::<Vec<_>>(),
         "notation": summary.notation,

@@ -7,7 +7,6 @@ use serde::Serialize;
 use shaketable_sim::trace::json::{self, Object};
 
 use super::columns::steps;
-use crate::cause::Annotations;
 use crate::recording::Recording;
 use crate::recording::routine::is_log_record;
 
@@ -32,7 +31,7 @@ pub(super) struct Log {
 
 impl Log {
     /// Collects the lines. Beyond the limits, it keeps those nearest to the violation or the end.
-    pub(super) fn new(recording: &Recording, annotations: &Annotations) -> Log {
+    pub(super) fn new(recording: &Recording) -> Log {
         let mut all: Vec<(u32, Cow<'_, str>)> = Vec::new();
         for (place, event) in recording.placed() {
             let effects = Object::split(&event.detail).and_then(|detail| detail.get("effects"));
@@ -50,7 +49,7 @@ impl Log {
             lines: kept.iter().map(|(_, line)| without_prefix(line)).collect(),
             omitted_before: range.start,
             omitted_after: all.len() - range.end,
-            has_gaps: annotations.omitted.count > 0 && recording.about.protocol != "program",
+            has_gaps: recording.omitted.count > 0 && recording.about.protocol != "program",
         }
     }
 

@@ -18,7 +18,6 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use shaketable_sim::time::Instant;
 
-use crate::cause::Annotations;
 use crate::recording::{Place, Recording};
 use crate::results::diff::Difference;
 use crate::results::run_summary::RunSummary;
@@ -34,7 +33,6 @@ const MOST_BYTES: usize = 1_000_000;
 const TYPICAL_RATIO: usize = 10;
 
 /// The most details that a page has of a run, in bytes before compression.
-#[doc(hidden)]
 pub const MAX_DETAILS: usize = MOST_BYTES * TYPICAL_RATIO;
 
 /// The details that a page has of a run even if it becomes too large.
@@ -81,21 +79,6 @@ impl Property {
     }
 }
 
-/// The page of a run, or of two runs to compare.
-pub fn page(one: &Shown<'_>, other: Option<(&Shown<'_>, &Difference)>) -> String {
-    build(one, [&Annotations::default(); 2], other)
-}
-
-/// The page of a run, with the expected results and the other facts of its annotations.
-pub fn annotated_page(run: &Shown<'_>, annotations: &Annotations) -> String {
-    build(run, [annotations; 2], None)
-}
-
-/// The page of two runs to compare, each with its annotations.
-pub fn annotated_comparison(runs: [&Shown<'_>; 2], annotations: [&Annotations; 2], difference: &Difference) -> String {
-    build(runs[0], annotations, Some((runs[1], difference)))
-}
-
 #[derive(Serialize)]
 struct Header<'a> {
     #[serde(flatten)]
@@ -103,7 +86,8 @@ struct Header<'a> {
     runs: Vec<run::RunHeader<'a>>,
 }
 
-fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<'_>, &Difference)>) -> String {
+/// The page of a run, or of two runs to compare.
+pub fn page(one: &Shown<'_>, other: Option<(&Shown<'_>, &Difference)>) -> String {
     let runs: Vec<&Shown<'_>> = [one].into_iter().chain(other.map(|(other, _)| other)).collect();
     let about = &one.recording.about;
     let title = match one.recording.violation() {
@@ -113,18 +97,18 @@ fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<
     let diverges = other.and_then(|(_, difference)| {
         Some(json!({ "why": difference.why(), "at": difference.at.as_ref()?.map(|place| place.0) }))
     });
-    let causes: Vec<_> = runs.iter().zip(annotations).map(|(run, of)| cause::cause(run.recording, of)).collect();
+    let causes: Vec<_> = runs.iter().map(|run| cause::cause(run.recording)).collect();
     let packed = |share: usize| {
         let mut columns = Columns::default();
         let fields = json!({ "page": 1, "tool": about.tool, "title": title, "diverges": diverges });
         let mut header = Header { fields, runs: Vec::new() };
-        for ((shown, annotations), cause) in runs.iter().zip(annotations).zip(&causes) {
-            let mut run = run::run(shown, annotations, &kept(shown.recording, cause.as_ref(), share), &mut columns);
+        for (shown, cause) in runs.iter().zip(&causes) {
+            let mut run = run::run(shown, &kept(shown.recording, cause.as_ref(), share), &mut columns);
             run.fields["cause"] = json!(cause);
-            run.fields["events"] = json!(annotations.events);
+            run.fields["events"] = json!(shown.recording.simulated_events);
             run.fields["summary"] =
-                json!(RunSummary::new(Some(shown.recording), annotations.availability.clone()).rows(MAX_TIMELINE));
-            run.fields["bugDoc"] = json!(annotations.bug);
+                json!(RunSummary::new(Some(shown.recording), shown.recording.availability.clone()).rows(MAX_TIMELINE));
+            run.fields["bugDoc"] = json!(shown.recording.bug);
             header.runs.push(run);
         }
         columns.packed(&header)
@@ -133,10 +117,9 @@ fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<
     let likely = (MOST_BYTES.saturating_sub(events * EVENT_BYTES) * TYPICAL_RATIO).max(MIN_DETAILS);
     let share = runs.iter().map(|shown| size(shown.recording)).max().unwrap_or(0).min(likely);
     let mut data = fitted(&packed, share, MOST_BYTES);
-    let logs: Vec<Log> = runs.iter().zip(annotations).map(|(run, of)| Log::new(run.recording, of)).collect();
-    let annotations = &annotations[..runs.len()];
-    let has_traffic = annotations.iter().any(|of| !of.traffic.connections.is_empty());
-    let has_data = annotations.iter().any(|of| !of.data.edits.is_empty());
+    let logs: Vec<Log> = runs.iter().map(|run| Log::new(run.recording)).collect();
+    let has_traffic = runs.iter().any(|run| !run.recording.traffic.connections.is_empty());
+    let has_data = runs.iter().any(|run| !run.recording.data.edits.is_empty());
     let block = |header: &dyn Fn(usize, &mut Columns) -> Value| {
         let mut columns = Columns::default();
         let headers: Vec<Value> = (0..runs.len()).map(|run| header(run, &mut columns)).collect();
@@ -147,10 +130,10 @@ fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<
         data += &format!(",{}", Columns::default().packed(&logs));
     }
     if has_data || has_traffic {
-        data += &block(&|run, columns| traffic::traffic(&annotations[run].traffic, columns));
+        data += &block(&|run, columns| traffic::traffic(&runs[run].recording.traffic, columns));
     }
     if has_data {
-        data += &block(&|run, columns| data::data(runs[run].recording, &annotations[run].data, columns));
+        data += &block(&|run, columns| data::data(runs[run].recording, &runs[run].recording.data, columns));
     }
     assets::inlined(&title, &data)
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::columns::{Columns, steps};
 use super::{Property, Shown};
-use crate::cause::{Annotations, faults, lanes};
+use crate::cause::{faults, lanes};
 use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Part, Place, Recording, Stop};
 
 /// The most cut links on a page. The faults before those have only their description.
@@ -23,12 +23,7 @@ pub(super) struct RunHeader<'a> {
 
 /// Returns the run for the header of a page, and adds its numbers to `columns`. `details` says
 /// which events keep their details.
-pub(super) fn run<'a>(
-    shown: &Shown<'a>,
-    annotations: &Annotations,
-    details: &[bool],
-    columns: &mut Columns,
-) -> RunHeader<'a> {
+pub(super) fn run<'a>(shown: &Shown<'a>, details: &[bool], columns: &mut Columns) -> RunHeader<'a> {
     let recording = shown.recording;
     let about = &recording.about;
     let (protocol, bug) = match about.protocol.split_once('/') {
@@ -50,7 +45,7 @@ pub(super) fn run<'a>(
         "end": outcome.map_or(last, |outcome| outcome.end.as_nanos()),
         "verdict": outcome.map_or("cut short", |outcome| &outcome.verdict),
         "violation": violation(recording),
-        "lanes": recording.lanes.iter().zip(lanes::kinds(recording, annotations)).map(lane).collect::<Vec<_>>(),
+        "lanes": recording.lanes.iter().zip(lanes::kinds(recording)).map(lane).collect::<Vec<_>>(),
         "kinds": recording.kinds.words(),
         "labels": recording.labels.words(),
         "details": texts,
@@ -60,7 +55,7 @@ pub(super) fn run<'a>(
         "faults": faults(recording),
         "down": down(recording),
         "properties": shown.properties.iter().map(Property::json).collect::<Vec<_>>(),
-        "truncated": annotations.omitted.count + details.iter().zip(&recording.events).filter(|(kept, event)| !**kept && !event.detail.is_empty()).count(),
+        "truncated": recording.omitted.count + details.iter().zip(&recording.events).filter(|(kept, event)| !**kept && !event.detail.is_empty()).count(),
         "columns": all_columns(recording, detail, columns),
     });
     RunHeader { fields, operations: recording }

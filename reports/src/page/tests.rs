@@ -114,8 +114,7 @@ fn the_summary_abridges_a_long_result() {
     ] {
         reader.line(&line).unwrap();
     }
-    let annotations = reader.annotations();
-    let summary = cause::cause(&reader.finish().unwrap(), &annotations).expect("an explanation");
+    let summary = cause::cause(&reader.finish().unwrap()).expect("an explanation");
     assert_eq!(summary["operations"][0]["result"], "é".repeat(47) + "…");
 }
 

@@ -36,12 +36,17 @@ pub use read::{Reader, Unreadable};
 pub use select::Filter;
 pub use slice::Slice;
 pub use span::{Band, Down, Stop};
-#[doc(hidden)]
 pub use stream::{Stream, Streamed};
 pub(crate) use window::Omitted;
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value, json};
+use shaketable_sim::protocol::internal::Availability;
 use shaketable_sim::time::Instant;
+
+use crate::traffic::Traffic;
+use data::ClusterData;
 
 /// A run as a list of events, with everything derived from them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -72,6 +77,35 @@ pub struct Recording {
     pub down: Vec<Down>,
     /// How the run ended. `None` if the trace is incomplete.
     pub outcome: Option<Outcome>,
+    /// The requests that programs have exchanged.
+    pub traffic: Traffic,
+    /// Description of the planted bug.
+    pub bug: Option<String>,
+    /// The command that shrinks the run, if it is long.
+    pub shrink: Option<String>,
+    /// Whether the run has passed although no client observed a timely recovery.
+    pub is_recovery_unobserved: bool,
+    pub(crate) availability: Option<Availability>,
+    /// Number of simulated events. A trace omits those without effect, such as cancelled timers.
+    pub(crate) simulated_events: Option<u64>,
+    /// Results that the culprit could have returned.
+    pub(crate) expected: Vec<String>,
+    /// What the node did in each conflicting event, by the event's number.
+    pub(crate) conflicts: Vec<(u64, String)>,
+    /// The nodes that have a declared kind, each with that kind.
+    pub(crate) node_kinds: Vec<(String, String)>,
+    /// Whether experiments have shown that the violation needs each fault that had an effect.
+    pub(crate) has_minimal_faults: bool,
+    /// What a control run has shown about the cause, and how to respond.
+    pub(crate) advice: Option<String>,
+    /// The events that injected faults without an effect.
+    pub(crate) ineffective_faults: Vec<Place>,
+    /// The events whose details the reader dropped.
+    pub(crate) omitted: Omitted,
+    /// The data that the nodes show.
+    pub(crate) data: ClusterData,
+    /// For each sync that releases messages, the event whose handler sent each of them.
+    pub(crate) senders: BTreeMap<Place, Vec<Place>>,
 }
 
 /// The scenario, protocol and seed of a run.

@@ -16,7 +16,6 @@ use super::span::Spans;
 use super::violation::{find_event, mark_involved};
 use super::window::Window;
 use super::{About, Event, Lane, LaneAt, LaneKind, Name, Outcome, Place, Recording, Violation};
-use crate::cause::Annotations;
 use crate::collect::CollectSorted;
 use crate::program::command;
 use crate::traffic::{Moment, Tap};
@@ -65,7 +64,6 @@ pub struct Reader {
     waits: sorted::Map<LaneAt, usize>,
     /// For a violation of the history, the operations that are involved.
     history: Map<String, Value>,
-    annotations: Annotations,
     /// Deliveries by cause, receiver and content, to recognise duplicates.
     delivered: sorted::Set<(Place, LaneAt, u64)>,
     /// Decodes the packets of programs.
@@ -99,7 +97,6 @@ impl Reader {
 
     /// Reads the next line from its text, which is much faster. It must be valid and
     /// [compact](json::is_compact) JSON.
-    #[doc(hidden)]
     pub fn text(&mut self, text: &str) -> Result<(), Unreadable> {
         let unreadable =
             |given: &str, allowed: &str| Unreadable { given: given.to_owned(), allowed: allowed.to_owned() };
@@ -154,7 +151,10 @@ impl Reader {
         let unchecked = unchecked.filter_map(Value::as_str).map(str::to_owned).collect();
         self.recording.about =
             About { tool: text("tool"), scenario: text("scenario"), protocol: text("protocol"), seed, unchecked };
-        self.annotations.read_header(line);
+        for (kind, nodes) in line["node-kinds"].as_object().into_iter().flatten() {
+            let nodes = nodes.as_array().into_iter().flatten().filter_map(Value::as_str);
+            self.recording.node_kinds.extend(nodes.map(|node| (node.to_owned(), kind.clone())));
+        }
         Ok(())
     }
 
@@ -274,9 +274,18 @@ impl Reader {
                 story: story.filter_map(Value::as_str).map(str::to_owned).collect(),
             }
         });
-        self.annotations.read_footer(line);
-        let ineffective = line["ineffective-faults"].as_array().into_iter().flatten().filter_map(Value::as_u64);
-        self.annotations.ineffective_faults = ineffective.filter_map(|number| self.spans.injection(number)).collect();
+        let list = |path: &str| line.pointer(path).and_then(Value::as_array).into_iter().flatten();
+        let conflict = |earlier: &Value| Some((earlier["event"].as_u64()?, earlier["what"].as_str()?.to_owned()));
+        let injection = |number: &Value| self.spans.injection(number.as_u64()?);
+        let recording = &mut self.recording;
+        recording.availability = serde_json::from_value(line["availability"].clone()).ok();
+        recording.is_recovery_unobserved = line["recovery-unobserved"] == true;
+        recording.simulated_events = line["events"].as_u64();
+        recording.has_minimal_faults = line["minimal-faults"] == true;
+        recording.advice = line["advice"].as_str().map(str::to_owned);
+        recording.expected = list("/history/expected").filter_map(Value::as_str).map(str::to_owned).collect();
+        recording.conflicts = list("/verdict/violation/against").filter_map(conflict).collect();
+        recording.ineffective_faults = list("/ineffective-faults").filter_map(injection).collect();
         self.history = line.get("history").and_then(Value::as_object).cloned().unwrap_or_default();
         self.recording.outcome = Some(Outcome {
             violation,
@@ -284,14 +293,6 @@ impl Reader {
             digest: line.get("digest").and_then(Value::as_str).unwrap_or_default().to_owned(),
             end: Instant::nanos(line.get("end").and_then(Value::as_u64).unwrap_or_default()),
         });
-    }
-
-    /// Returns what the header and the footer say beyond the recording.
-    pub fn annotations(&self) -> Annotations {
-        let mut annotations = self.annotations.clone();
-        annotations.omitted = self.window.as_ref().map(Window::omitted).unwrap_or_default();
-        annotations.traffic = self.tap.traffic();
-        annotations
     }
 
     /// Returns the recording.
@@ -303,6 +304,8 @@ impl Reader {
             self.header(&Value::Null)?;
         }
         self.lane("world", LaneKind::World);
+        self.recording.omitted = self.window.as_ref().map(Window::omitted).unwrap_or_default();
+        self.recording.traffic = self.tap.traffic();
         let Spans { faults, down, .. } = self.spans;
         (self.recording.faults, self.recording.down) = (faults, down);
         mark_involved(&mut self.recording.operations, &self.history);

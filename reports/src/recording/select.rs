@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use shaketable_sim::time::Instant;
 
 use super::{Event, LaneAt, LaneKind, Name, Place, Recording, Slice};
-use crate::cause::Annotations;
 
 /// Which events to select. An event must meet all conditions. By default, all events but
 /// [routine](Event::routine) ones are selected.
@@ -75,13 +74,7 @@ impl Recording {
     /// - Elections, faults, restarts, and the writes that crashes destroyed.
     /// - In the remaining room, the events that are causally closest to these.
     pub fn telling(&self) -> Vec<Place> {
-        self.telling_with(&Annotations::default())
-    }
-
-    /// The causal slice with the suspect requests of programs, which the annotations have.
-    #[doc(hidden)]
-    pub fn telling_with(&self, annotations: &Annotations) -> Vec<Place> {
-        crate::cause::events(self, annotations)
+        crate::cause::events(self)
     }
 
     /// The events of an operation, in order. Empty if there is no such operation. They lie between

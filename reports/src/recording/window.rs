@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use super::{LaneKind, Place, Reader, Recording};
-use crate::cause::{self, Annotations};
+use crate::cause::{self};
 
 /// Number of events before and after a decisive one that keep their details.
 const NEAR: u32 = 200;
@@ -75,17 +75,15 @@ impl Window {
 
 impl Reader {
     /// Creates a reader that keeps only the last `bytes` of details, and those of rare events.
-    #[doc(hidden)]
     pub fn with_last_details(bytes: usize) -> Reader {
         Reader::with_window(bytes, Place(u32::MAX), Vec::new())
     }
 
     /// Returns a reader for a second pass, if the first one dropped details that explain the
     /// violation. It keeps them, and `bytes` of those before the violation.
-    #[doc(hidden)]
-    pub fn for_violation(first: &Recording, annotations: &Annotations, bytes: usize) -> Option<Reader> {
-        let (dropped, shown) = (annotations.omitted.last?, first.violation()?.event?);
-        let landmarks = cause::landmarks(first, annotations);
+    pub fn for_violation(first: &Recording, bytes: usize) -> Option<Reader> {
+        let (dropped, shown) = (first.omitted.last?, first.violation()?.event?);
+        let landmarks = cause::landmarks(first);
         let is_affected = landmarks.first()?.0.saturating_sub(NEAR) <= dropped.0;
         is_affected.then(|| Reader::with_window(bytes, Place(shown.0.saturating_add(10 * NEAR)), landmarks))
     }

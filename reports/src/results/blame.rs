@@ -7,7 +7,7 @@
 use serde_json::{Value, json};
 use shaketable_sim::time::Instant;
 
-use super::exit::Exit;
+use crate::Exit;
 
 /// Continuations from one event of a run, and how many of them fail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,22 +5,22 @@ use shaketable_sim::protocol::internal::{RUNS_WITHOUT_WORKLOAD, Remark, RemarkCl
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
-use shaketable_verdicts::result::Facts;
+use shaketable_verdicts::result::{Facts, combine, judge};
 
 use super::evidence::{Evidence, UNFINISHED_LIST};
-use super::exit::Exit;
-use super::hunt_details::{FindingDetails, HuntDetails, PatternResult, Unreached};
+use super::hunt_progress::{CrashSiteResults, Executions, ListProgress, MechanismTotals, PatternResult, Unreached};
 use super::json::numbers;
-use super::outcome::exit_of;
+use super::needed_faults::NeededFaults;
 use super::properties::add_properties_json;
-use super::summary::{Nondeterminism, Notice, Outcome};
+use super::summary::{Nondeterminism, Notice};
+use crate::Exit;
 use crate::text::grouped;
 
 /// The kinds of the gaps of tests that cannot be judged.
 const EXCLUSIONS: [&str; 3] = ["excluded-test", "flaky-test", "unfinished-suite"];
 
 /// The result of a hunt: a long search for unknown violations in several scenarios.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Hunted {
     /// Version of the program.
     pub version: String,
@@ -40,6 +40,18 @@ pub struct Hunted {
     pub canaries: Vec<Canary>,
     /// One entry for each signature of each protocol, sorted by name.
     pub prey: Vec<HuntFinding>,
+    /// One entry for each scenario whose runs the `auto` strategy generates.
+    pub unreached: Vec<Unreached>,
+    /// The totals of `all` generated runs, and of those that use each mechanism.
+    pub mechanisms: Vec<(&'static str, MechanismTotals)>,
+    /// `None` unless a scenario runs programs.
+    pub executions: Option<Executions>,
+    /// The lists of all scenarios.
+    pub lists: Vec<ListProgress>,
+    /// About how many runs would finish those lists.
+    pub remaining_runs: u64,
+    /// The wall time of those runs, if it is known.
+    pub remaining_time: Option<Span>,
 }
 
 /// The part of a hunt that ran one scenario.
@@ -75,6 +87,10 @@ pub struct HuntedScenario {
     pub inconclusive: Option<Notice>,
     /// Runs that differed when they were repeated.
     pub wavering: Option<Nondeterminism>,
+    /// `None` if the scenario has no pass over crash sites.
+    pub crash_sites: Option<CrashSiteResults>,
+    /// The scenario's list of fault patterns, if it has one.
+    pub patterns: Vec<PatternResult>,
 }
 
 /// A planted bug that the hunt must find. If it does, a hunt that finds nothing else is known to
@@ -90,7 +106,7 @@ pub struct Canary {
 }
 
 /// All violations with the same signature in one protocol.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct HuntFinding {
     /// The protocol.
     pub protocol: String,
@@ -113,6 +129,18 @@ pub struct HuntFinding {
     pub shrink: String,
     /// Page that shows the run, if one was written.
     pub page: Option<String>,
+    /// The text that distinguishes it from other findings with its signature, if any.
+    pub cause: String,
+    /// The first line of the violation, if programs have failed.
+    pub summary: Option<String>,
+    /// `None` unless programs have failed.
+    pub faults: Option<NeededFaults>,
+    /// The patterns or the crash site of the run that its case derives from, if it had any.
+    pub trial: Option<String>,
+    /// The command that removes the unneeded faults.
+    pub blame: String,
+    /// The case or the report because of which `test --known` expects it.
+    pub known: Option<String>,
 }
 
 /// The first run that hit a violation.
@@ -126,90 +154,34 @@ pub struct First {
     pub run: u64,
 }
 
-pub(crate) type Finding<'a> = (&'a HuntFinding, &'a FindingDetails);
-
 impl Hunted {
-    /// Pairs each finding with its details, if it has any.
-    pub(crate) fn findings<'a>(&'a self, details: &'a [FindingDetails]) -> impl Iterator<Item = Finding<'a>> {
-        static NONE: FindingDetails = FindingDetails {
-            cause: String::new(),
-            summary: None,
-            faults: None,
-            trial: None,
-            blame: String::new(),
-            known: None,
-        };
-        self.prey.iter().zip(details.iter().chain(std::iter::repeat(&NONE)))
-    }
-
     /// Returns the canaries that a reader can act on. Programs have no bugs to plant.
     pub(crate) fn shown_canaries(&self) -> impl Iterator<Item = &Canary> {
         self.canaries.iter().filter(|canary| canary.protocol != "program")
     }
 
-    /// Like [`hunted_json`], with the details.
-    #[doc(hidden)]
-    pub fn json_with(&self, details: &HuntDetails) -> Value {
-        let mut json = hunted_json(self);
-        json["exit"] = details.exit.unwrap_or_else(|| self.exit()).code().into();
-        json["found"] = self.findings_json(&details.findings);
-        for (key, value) in details.speed_json() {
-            json["speed"][key] = value;
-        }
-        for (index, results) in details.crash_sites.iter().enumerate() {
-            if let Some(results) = results {
-                json["scenarios"][index]["crash-sites"] = results.json();
-            }
-        }
-        for (index, patterns) in details.patterns.iter().enumerate().filter(|(_, patterns)| !patterns.is_empty()) {
-            json["scenarios"][index]["patterns"] = patterns.iter().map(PatternResult::json).collect();
-        }
-        if !details.unreached.is_empty() {
-            json["unreached"] = details.unreached.iter().map(Unreached::json).collect();
-        }
-        json
-    }
-
     /// Findings that differ only in their cause share an item.
-    fn findings_json(&self, details: &[FindingDetails]) -> Value {
-        let mut all: Vec<_> = self.findings(details).collect();
-        let key = |finding: &HuntFinding| (finding.protocol.clone(), finding.signature.clone(), finding.expected);
+    fn findings_json(&self) -> Value {
+        let mut all = Vec::from_iter(&self.prey);
         // Known causes may lie between the new ones of their signature.
-        all.compact_sort_by_key(|(_, details)| details.known.is_some());
-        let with_faults = |(finding, details): Finding<'_>| {
-            let mut json = finding_json(finding);
-            if let Some(faults) = &details.faults {
-                json["faults"] = faults.json();
-            }
-            if let Some(summary) = &details.summary {
-                let mut lines = summary.lines();
-                json["violation"] = lines.next().unwrap_or_default().into();
-                if summary.contains('\n') {
-                    json["facts"] = lines.collect();
-                }
-            }
-            details.known.iter().for_each(|path| json["known"] = path.as_str().into());
-            details.trial.iter().for_each(|trial| json["trial"] = trial.as_str().into());
-            json
-        };
-        let merge = |group: &[Finding<'_>]| {
-            let findings = || group.iter().map(|(finding, _)| *finding);
-            let &(shortest, details) = group.iter().min_by_key(|(finding, _)| finding.events)?;
-            let merged = HuntFinding {
-                runs: findings().map(|finding| finding.runs).sum(),
-                first: findings().filter_map(|finding| finding.first.clone()).min_by_key(|first| first.run),
+        all.compact_sort_by_key(|finding| finding.known.is_some());
+        let merge = |group: &[&HuntFinding]| {
+            let shortest = *group.iter().min_by_key(|finding| finding.events)?;
+            let mut json = finding_json(&HuntFinding {
+                runs: group.iter().map(|finding| finding.runs).sum(),
+                first: group.iter().filter_map(|finding| finding.first.clone()).min_by_key(|first| first.run),
                 ..shortest.clone()
-            };
-            let mut json = with_faults((&merged, details));
-            if group.len() > 1 || group.iter().any(|(_, details)| !details.cause.is_empty()) {
-                json["causes"] = group.iter().copied().map(with_faults).collect();
-                for (index, (_, FindingDetails { cause, .. })) in group.iter().enumerate() {
+            });
+            if group.len() > 1 || !shortest.cause.is_empty() {
+                json["causes"] = group.iter().copied().map(finding_json).collect();
+                for (index, HuntFinding { cause, .. }) in group.iter().enumerate() {
                     json["causes"][index]["cause"] = (!cause.is_empty()).then_some(cause.as_str()).into();
                 }
             }
             Some(json)
         };
-        all.chunk_by(|one, next| key(one.0) == key(next.0)).filter_map(merge).collect()
+        let key = |finding: &HuntFinding| (finding.protocol.clone(), finding.signature.clone(), finding.expected);
+        all.chunk_by(|one, next| key(one) == key(next)).filter_map(merge).collect()
     }
 
     /// Exit status of the program. Spending the whole budget is a normal end, unless a list is
@@ -236,7 +208,7 @@ impl Hunted {
             has_gap,
             ..Facts::default()
         };
-        exit_of(std::iter::once(Outcome::of(facts)), self.interrupted)
+        combine([judge(facts)], self.interrupted).exit()
     }
 
     /// Returns whether a scenario without findings has too little evidence for a pass.
@@ -304,8 +276,9 @@ fn speed(runs: u64, simulated: u64, in_time: Span) -> String {
     }
 }
 
-/// The result as JSON. Only the values in `speed` depend on the machine and its load.
-pub fn hunted_json(hunted: &Hunted) -> Value {
+/// The result as JSON, with the exit status of the process. Only the values in `speed` depend on
+/// the machine and its load.
+pub fn hunted_json(hunted: &Hunted, exit: Exit) -> Value {
     let millis = |time: Span| time.as_nanos() / 1_000_000;
     let notice = |notice: &Option<Notice>| notice.as_ref().map(|notice| notice.json("runs"));
     let wavering = |wavering: &Nondeterminism| json!({ "runs": wavering.seeds, "first": wavering.first, "reproduce": wavering.reproduce });
@@ -328,6 +301,12 @@ pub fn hunted_json(hunted: &Hunted) -> Value {
         }
         add_properties_json(&mut json, &scenario.coverage);
         Evidence(&scenario.coverage).add_json(&mut json);
+        if let Some(results) = &scenario.crash_sites {
+            json["crash-sites"] = results.json();
+        }
+        if !scenario.patterns.is_empty() {
+            json["patterns"] = scenario.patterns.iter().map(PatternResult::json).collect();
+        }
         json
     };
     let canary = |canary: &Canary| {
@@ -335,27 +314,34 @@ pub fn hunted_json(hunted: &Hunted) -> Value {
         json!({ "protocol": canary.protocol, "runs": canary.runs, "bug": bug, "signature": signature })
     };
     let speed = |scenario: &HuntedScenario| json!({ "name": scenario.name, "runs": scenario.timed, "busy-ms": millis(scenario.busy) });
-    json!({
+    let mut json = json!({
         "v": 1,
         "tool": hunted.version,
-        "exit": hunted.exit().code(),
+        "exit": exit.code(),
         "interrupted": hunted.interrupted,
         "strategy": hunted.strategy,
         "base": hunted.base,
         "folder": hunted.folder,
         "runs": hunted.runs(),
-        "found": hunted.prey.iter().map(finding_json).collect::<Vec<_>>(),
+        "found": hunted.findings_json(),
         "canaries": hunted.canaries.iter().map(canary).collect::<Vec<_>>(),
         "scenarios": hunted.grounds.iter().map(scenario).collect::<Vec<_>>(),
         "speed": {
             "elapsed-ms": millis(hunted.elapsed),
             "scenarios": hunted.grounds.iter().map(speed).collect::<Vec<_>>(),
         },
-    })
+    });
+    for (key, value) in hunted.speed_json() {
+        json["speed"][key] = value;
+    }
+    if !hunted.unreached.is_empty() {
+        json["unreached"] = hunted.unreached.iter().map(Unreached::json).collect();
+    }
+    json
 }
 
 fn finding_json(finding: &HuntFinding) -> Value {
-    json!({
+    let mut json = json!({
         "protocol": finding.protocol,
         "signature": finding.signature,
         "expected": finding.expected,
@@ -365,7 +351,20 @@ fn finding_json(finding: &HuntFinding) -> Value {
         "reproduce": finding.reproduce,
         "shrink": finding.shrink,
         "page": finding.page,
-    })
+    });
+    if let Some(faults) = &finding.faults {
+        json["faults"] = faults.json();
+    }
+    if let Some(summary) = &finding.summary {
+        let mut lines = summary.lines();
+        json["violation"] = lines.next().unwrap_or_default().into();
+        if summary.contains('\n') {
+            json["facts"] = lines.collect();
+        }
+    }
+    finding.known.iter().for_each(|path| json["known"] = path.as_str().into());
+    finding.trial.iter().for_each(|trial| json["trial"] = trial.as_str().into());
+    json
 }
 
 #[cfg(test)]

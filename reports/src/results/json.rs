@@ -71,15 +71,11 @@ use shaketable_sim::run::Coverage;
 use super::checks::Checklist;
 use super::evidence::Evidence;
 use super::properties::add_properties_json;
-use super::summary::{Found, Nondeterminism, Notice, Seeds, Side, Sought, Split, Summary, Tested, Unmet, totals};
-
-/// The result as JSON. This module describes the format.
-pub fn json(summary: &Summary) -> Value {
-    Checklist::default().json(summary)
-}
+use super::summary::{Found, Nondeterminism, Notice, Seeds, Side, Sought, Summary, Tested, Unmet, totals};
+use crate::results::nondeterminism::SplitPoint;
 
 impl Checklist {
-    /// [`json()`], with the result of each property.
+    /// The result as JSON. This module describes the format.
     pub fn json(&self, summary: &Summary) -> Value {
         let (simulated, coverage) = totals(&summary.scenarios);
         let seeds: u64 = summary.scenarios.iter().map(|scenario| scenario.seeds.ran).sum();
@@ -181,10 +177,10 @@ fn violation(found: &Found) -> Value {
 }
 
 fn wavering(wavering: &Nondeterminism) -> Value {
-    let (split, causes) = wavering.split.without_causes();
-    let (event, lines) = match &split {
-        Split::Event { event, first, second } => (Some(*event), vec![first.as_deref(), second.as_deref()]),
-        Split::Hidden { .. } => (None, Vec::new()),
+    let split = &wavering.split;
+    let (event, lines) = match &split.point {
+        SplitPoint::Event { event, first, second } => (Some(*event), vec![first.as_deref(), second.as_deref()]),
+        SplitPoint::Hidden { .. } => (None, Vec::new()),
     };
     let mut json = value!({
         "seeds": wavering.seeds,
@@ -193,8 +189,8 @@ fn wavering(wavering: &Nondeterminism) -> Value {
         "lines": lines,
         "reproduce": wavering.reproduce,
     });
-    if !causes.is_empty() {
-        json["causes"] = causes.into();
+    if !split.causes.is_empty() {
+        json["causes"] = split.causes.clone().into();
     }
     json
 }

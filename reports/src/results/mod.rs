@@ -1,4 +1,4 @@
-//! The results of commands: plain values, with their [`exit`] status and their JSON.
+//! The results of commands: plain values, with their exit status and their JSON.
 //!
 //! - Several runs: [`summary`] (`run`), [`hunt`], [`ci`], [`regressions`]. [`checks`] adds
 //!   the result of each property, and the [`statistics`] of Maelstrom nodes.
@@ -14,15 +14,13 @@ pub(crate) mod columns;
 pub(crate) mod diff;
 pub(crate) mod divergence;
 pub(crate) mod evidence;
-pub(crate) mod exit;
 pub(crate) mod histogram;
 pub(crate) mod hunt;
-pub(crate) mod hunt_details;
+pub(crate) mod hunt_progress;
 pub mod json;
 pub(crate) mod kill_matrix;
 pub(crate) mod needed_faults;
 pub(crate) mod nondeterminism;
-mod outcome;
 pub(crate) mod placement;
 pub(crate) mod properties;
 pub(crate) mod regressions;

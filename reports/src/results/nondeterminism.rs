@@ -1,8 +1,8 @@
 //! Explains why two runs with the same seed may differ.
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::summary::Split;
 use crate::cause::contents::truncate;
 
 /// Maximum length of a value, in characters.
@@ -11,42 +11,54 @@ const LONGEST: usize = 60;
 /// The usual causes in Rust code, one per line.
 const CAUSES: &str = include_str!("nondeterminism.txt");
 
+/// Where and why two runs with the same seed diverge.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(from = "crate::stored::split::StoredSplit")]
+pub struct Split {
+    /// The first difference between their traces.
+    pub point: SplitPoint,
+    /// The causes that were found on the host, which replace the usual ones in reports.
+    pub causes: Vec<String>,
+}
+
+/// The first difference between the traces of two runs.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum SplitPoint {
+    /// At this event. A run that is over has no line there.
+    Event {
+        /// Number of the event.
+        event: u64,
+        /// Line in the trace of the first run.
+        first: Option<String>,
+        /// Line in the trace of the second run.
+        second: Option<String>,
+    },
+    /// Unknown: further runs, made to compare their traces, were equal.
+    Hidden {
+        /// Number of lines compared.
+        lines: u64,
+    },
+}
+
+impl From<SplitPoint> for Split {
+    fn from(point: SplitPoint) -> Split {
+        Split { point, causes: Vec::new() }
+    }
+}
+
 impl Split {
-    /// Adds causes that were found on the host, which replace the usual ones in reports.
-    ///
-    /// The type cannot get new fields, so they follow the second trace line, one per line. A hidden
-    /// split becomes an event without trace lines.
-    #[doc(hidden)]
-    pub fn with_causes(self, causes: &[String]) -> Split {
-        let (event, first, second) = match self {
-            Split::Event { event, first, second } => (event, first, second),
-            Split::Hidden { lines } => (lines, None, None),
-        };
-        Split::Event { event, first, second: Some(format!("{}\n{}", second.unwrap_or_default(), causes.join("\n"))) }
-    }
-
-    /// Reverses [`Split::with_causes`].
-    pub(crate) fn without_causes(&self) -> (Split, Vec<String>) {
-        let Split::Event { event, first, second: Some(second) } = self else { return (self.clone(), Vec::new()) };
-        let Some((second, causes)) = second.split_once('\n') else { return (self.clone(), Vec::new()) };
-        let split = match (first.clone(), (!second.is_empty()).then(|| second.to_owned())) {
-            (None, None) => Split::Hidden { lines: *event },
-            (first, second) => Split::Event { event: *event, first, second },
-        };
-        (split, causes.lines().map(str::to_owned).collect())
-    }
-
-    /// Returns the split alone, and the label and the lines of its known or usual causes.
-    pub(crate) fn explained(&self) -> (Split, &'static str, Vec<String>) {
-        match self.without_causes() {
-            (split, causes) if causes.is_empty() => (split, "check for", CAUSES.lines().map(str::to_owned).collect()),
-            (split, causes) => (split, "on the host", causes),
+    /// Returns the label and the lines of the known or usual causes.
+    pub(crate) fn likely_causes(&self) -> (&'static str, Vec<String>) {
+        if self.causes.is_empty() {
+            return ("check for", CAUSES.lines().map(str::to_owned).collect());
         }
+        ("on the host", self.causes.clone())
     }
 
     /// Names the first field in which the two events differ, with both values.
     pub(crate) fn field(&self) -> Option<String> {
-        let Split::Event { first: Some(first), second: Some(second), .. } = self else { return None };
+        let SplitPoint::Event { first: Some(first), second: Some(second), .. } = &self.point else { return None };
         first_field("", Some(&first.parse().ok()?), Some(&second.parse().ok()?))
     }
 }
@@ -65,26 +77,6 @@ fn first_field(path: &str, one: Option<&Value>, other: Option<&Value>) -> Option
                 value.map_or("absent".to_owned(), |value| truncate(&value.to_string(), LONGEST))
             };
             Some(format!("{} is {}, then {}", path.trim_start_matches('.'), text(one), text(other)))
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn causes_are_added_to_any_split_without_changing_it() {
-        let line = || Some("{}".to_owned());
-        let causes = vec!["one".to_owned(), "two".to_owned()];
-        for split in [
-            Split::Event { event: 3, first: line(), second: line() },
-            Split::Event { event: 3, first: line(), second: None },
-            Split::Event { event: 3, first: None, second: line() },
-            Split::Hidden { lines: 9 },
-        ] {
-            assert_eq!(split.without_causes(), (split.clone(), Vec::new()));
-            assert_eq!(split.clone().with_causes(&causes).without_causes(), (split, causes.clone()));
         }
     }
 }

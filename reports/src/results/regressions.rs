@@ -1,13 +1,12 @@
 //! The result of `regress`: saved cases, each replayed and compared with what it expects.
 
 use serde_json::{Value, json};
-use shaketable_verdicts::result::Facts;
+use shaketable_verdicts::result::{Facts, combine, judge};
 
 use super::checks::Checklist;
-use super::exit::Exit;
-use super::outcome::exit_of;
 use super::replay::{Expects, Replayed};
 use super::summary::Outcome;
+use crate::Exit;
 use crate::program::command;
 
 /// The result of replaying saved cases.
@@ -60,7 +59,7 @@ impl Case {
     }
 
     pub(super) fn outcome(&self) -> Outcome {
-        Outcome::of(self.replayed.case_replay().map(Facts::from).unwrap_or_default())
+        judge(self.replayed.case_replay().map(Facts::from).unwrap_or_default())
     }
 
     /// Command that replays the case.
@@ -73,7 +72,7 @@ impl Regressions {
     /// Exit status of the program: the most serious one among the cases. An interrupt takes
     /// precedence over them. Without any case, nothing was tested.
     pub fn exit(&self) -> Exit {
-        exit_of(self.cases.iter().map(Case::outcome), self.is_interrupted())
+        combine(self.cases.iter().map(Case::outcome), self.is_interrupted()).exit()
     }
 
     pub(crate) fn is_interrupted(&self) -> bool {
@@ -98,7 +97,6 @@ pub fn regressions_json(regressions: &Regressions) -> Value {
     })
 }
 
-#[doc(hidden)]
 impl Checklist {
     /// Adds the names of the cases that have used their stored settings, each with the reason.
     #[must_use]

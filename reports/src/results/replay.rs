@@ -3,12 +3,11 @@
 use serde_json::{Value, json};
 use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
-use shaketable_verdicts::result::{CaseReplay, Comparison, Facts};
+use shaketable_verdicts::result::{CaseReplay, Comparison, Facts, RunVerdict, judge};
 
-use super::exit::Exit;
-use super::outcome::run_verdict;
+use super::nondeterminism::Split;
 use super::replay_match::Faithful;
-use super::summary::{Outcome, Split};
+use crate::Exit;
 use crate::text::lanes::Bar;
 
 /// The result of a single run.
@@ -147,11 +146,10 @@ impl Replayed {
     /// Exit status for the verdict of the run, whatever its file expects. The command also requires
     /// the evidence for a pass, which this type does not hold.
     pub fn exit(&self) -> Exit {
-        Outcome::of(Facts { expected: None, ..self.facts() }).exit()
+        judge(Facts { expected: None, ..self.facts() }).exit()
     }
 
     /// Returns what decides the result, if this is a saved case.
-    #[doc(hidden)]
     pub fn case_replay(&self) -> Option<CaseReplay> {
         let past = self.recorded.as_ref()?;
         let has_signature = match &self.verdict {
@@ -210,5 +208,15 @@ fn without_line(signature: &str) -> &str {
     match signature.rsplit_once(':') {
         Some((file, line)) if signature.starts_with("panic/") && line.parse::<u32>().is_ok() => file,
         _ => signature,
+    }
+}
+
+/// Returns a verdict without its details.
+pub fn run_verdict(verdict: &Verdict) -> RunVerdict {
+    match verdict {
+        Verdict::Pass => RunVerdict::Pass,
+        Verdict::Violation(_) => RunVerdict::Violation,
+        Verdict::Inconclusive(_) => RunVerdict::Inconclusive,
+        Verdict::AssumptionExceeded(_) => RunVerdict::AssumptionExceeded,
     }
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Span;
 
-use super::exit::Exit;
+use crate::Exit;
 
 /// Size of a case.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,10 +4,11 @@ use serde::{Deserialize, Serialize};
 use shaketable_sim::protocol::internal::Abort;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
+pub use shaketable_verdicts::result::Outcome;
+use shaketable_verdicts::result::combine;
 
-use super::exit::Exit;
-pub use super::outcome::Outcome;
-use super::outcome::exit_of;
+use super::nondeterminism::Split;
+use crate::Exit;
 
 /// The result of a sweep.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -174,7 +175,6 @@ impl Notice {
     }
 
     /// Returns why the first run was aborted, if it was.
-    #[doc(hidden)]
     pub fn abort(&self) -> Option<Abort> {
         Abort::from_released(&self.why)
     }
@@ -205,26 +205,6 @@ pub struct Nondeterminism {
     pub split: Split,
     /// Command that reproduces the difference, if it can be reproduced.
     pub reproduce: String,
-}
-
-/// Where two runs with the same seed diverge.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Split {
-    /// At this event. A run that is over has no line there.
-    Event {
-        /// Number of the event.
-        event: u64,
-        /// Line in the trace of the first run.
-        first: Option<String>,
-        /// Line in the trace of the second run.
-        second: Option<String>,
-    },
-    /// Unknown: further runs, made to compare their traces, were equal.
-    Hidden {
-        /// Number of lines compared.
-        lines: u64,
-    },
 }
 
 impl Tested {
@@ -259,7 +239,7 @@ impl Summary {
     /// Exit status of the program: the most serious one among the scenarios. An interrupt takes
     /// precedence over them. Without any scenario, nothing was tested.
     pub fn exit(&self) -> Exit {
-        exit_of(self.scenarios.iter().map(|scenario| scenario.outcome), self.interrupted)
+        combine(self.scenarios.iter().map(|scenario| scenario.outcome), self.interrupted).exit()
     }
 }
 
@@ -285,6 +265,11 @@ mod tests {
         assert!(!sought("invariant/election").matches("invariant/election-safety"));
         assert!(!sought("inv").matches("invariant/election-safety"));
         assert!(!sought("invariant/election-safety").matches("invariant"));
+    }
+
+    #[test]
+    fn the_reference_side_is_stored_as_right() {
+        assert_eq!(serde_json::to_string(&Side::Reference).unwrap(), "\"right\"");
     }
 
     #[test]

@@ -12,15 +12,10 @@ use crate::text::{Cell, Style, Tint, counted, grouped, table};
 /// Maximum number of scenarios that get a line each.
 pub const FEW: usize = 12;
 
-/// The result of a sweep for a terminal. Up to a dozen scenarios are shown as by
-/// [`human()`](crate::human). Of more, each folder has one line, and so has each scenario that is
-/// not as expected.
-pub fn brief(summary: &Summary, style: Style) -> String {
-    Checklist::default().brief(summary, style)
-}
-
 impl Checklist {
-    /// [`brief()`], with the properties that were not checked.
+    /// The result of a sweep for a terminal. Up to a dozen scenarios are shown as by
+    /// [`Checklist::human`]. Of more, each folder has one line, and so has each scenario that is
+    /// not as expected.
     pub fn brief(&self, summary: &Summary, style: Style) -> String {
         if summary.scenarios.len() <= FEW {
             return self.human(summary, style);

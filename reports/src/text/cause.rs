@@ -3,7 +3,7 @@
 use super::columns::wrap_words;
 use super::spacetime::{arrow, put, stacked_heading};
 use super::{Style, Tint, counted, visible, width};
-use crate::cause::{self, Annotations, Explanation, Lifeline, Mark, Request, Row, Weight, contents, lanes};
+use crate::cause::{self, Explanation, Lifeline, Mark, Request, Row, Weight, contents, lanes};
 use crate::recording::{LaneAt, Recording};
 
 /// Width of a step's number and of the time, in columns.
@@ -21,8 +21,8 @@ const CONTEXT_LINES: usize = 2;
 
 /// Draws the causal slice of a run's violation within `columns` columns, and explains its decisive
 /// events. Empty if there is no violation.
-pub fn causal_slice(recording: &Recording, annotations: &Annotations, columns: usize, style: Style) -> String {
-    let Some(Explanation { summary, figure, lanes, rows }) = cause::explain(recording, annotations) else {
+pub fn causal_slice(recording: &Recording, columns: usize, style: Style) -> String {
+    let Some(Explanation { summary, figure, lanes, rows }) = cause::explain(recording) else {
         return String::new();
     };
     let lines = |row: &Row, room: usize| {
@@ -51,11 +51,11 @@ pub fn causal_slice(recording: &Recording, annotations: &Annotations, columns: u
         item("     - ", &format!("{route} at {time}, {title}: {text}"));
         item("       ", why);
     }
-    let kinds = lanes::kinds(recording, annotations);
+    let kinds = lanes::kinds(recording);
     let kind = |lane: &LaneAt| Some(&kinds[lane.0 as usize]).filter(|kind| !matches!(kind.as_str(), "" | "client"));
     let kinds = lanes.iter().filter_map(|lane| Some(format!("{}: {}", recording.lane(*lane).name, kind(lane)?)));
     let notation = summary.notation.iter().map(|(example, meaning)| format!("{example}: {meaning}"));
-    let total = counted(annotations.events.unwrap_or(recording.events.len() as u64), "event");
+    let total = counted(recording.simulated_events.unwrap_or(recording.events.len() as u64), "event");
     let notes: Vec<String> =
         [format!("{} of {total} shown", rows.len())].into_iter().chain(kinds).chain(notation).collect();
     item("     ", &notes.join(" · "));

@@ -93,8 +93,8 @@ fn word(scenario: &Tested) -> Cell {
         (Outcome::NothingTested, _) if scenario.unmet.iter().any(|goal| is_missed(&scenario.coverage, &goal.name)) => {
             "properties missed".to_owned()
         }
-        (Outcome::GotAway, _) => "not caught".to_owned(),
-        (Outcome::RightViolated, _) => "reference failed".to_owned(),
+        (Outcome::Missed, _) => "not caught".to_owned(),
+        (Outcome::ReferenceViolated, _) => "reference failed".to_owned(),
         (other, _) => other.name().replace('-', " "),
     };
     Cell { text, tint: tint(scenario.outcome) }
@@ -107,7 +107,7 @@ pub(crate) fn tint(outcome: Outcome) -> Tint {
         Outcome::Inconclusive | Outcome::NothingTested | Outcome::AssumptionExceeded | Outcome::Unfinished => {
             Tint::Doubtful
         }
-        Outcome::Violated | Outcome::GotAway | Outcome::RightViolated | Outcome::Nondeterministic => Tint::Bad,
+        Outcome::Violated | Outcome::Missed | Outcome::ReferenceViolated | Outcome::Nondeterministic => Tint::Bad,
     }
 }
 
@@ -118,7 +118,6 @@ pub(super) fn labelled(tint: Tint, label: &str, text: &str, style: Style) -> Str
 
 impl Tested {
     /// Returns its result in the words of `run`.
-    #[doc(hidden)]
     pub fn result_text(&self) -> String {
         result(self).text
     }

@@ -125,7 +125,7 @@ pub(super) fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
     let mut block = Block::new(style);
     let color = tint(scenario.outcome);
     match (scenario.outcome, &scenario.sought) {
-        (Outcome::GotAway, Some(sought)) => {
+        (Outcome::Missed, Some(sought)) => {
             block.title(color, "not caught", &sought.signature);
             block.line("scenario", &scenario.name);
             block.line("seeds", &format!("none of {} triggered it", grouped(scenario.seeds.ran)));
@@ -173,7 +173,7 @@ pub(super) fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
 /// its run before their time.
 fn never_struck(scenario: &Tested, style: Style) -> Option<Block> {
     let faults = &scenario.coverage.never_struck;
-    if faults.is_empty() || !matches!(scenario.outcome, Outcome::Passed | Outcome::GotAway | Outcome::NothingTested) {
+    if faults.is_empty() || !matches!(scenario.outcome, Outcome::Passed | Outcome::Missed | Outcome::NothingTested) {
         return None;
     }
     let mut block = Block::new(style);
@@ -196,7 +196,7 @@ fn never_struck(scenario: &Tested, style: Style) -> Option<Block> {
 /// The block for nodes that a passing scenario did not test through their clients.
 fn without_requests(scenario: &Tested, style: Style) -> Option<Block> {
     let nodes = scenario.coverage.nodes_without_requests();
-    if nodes.is_empty() || !matches!(scenario.outcome, Outcome::Passed | Outcome::GotAway) {
+    if nodes.is_empty() || !matches!(scenario.outcome, Outcome::Passed | Outcome::Missed) {
         return None;
     }
     let mut block = Block::new(style);

@@ -13,38 +13,32 @@ use shaketable_sim::protocol::internal::TO_REVIEW;
 use super::cells::labelled;
 use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
-use crate::results::exit::Exit;
-use crate::results::hunt::{Canary, Finding, First, HuntFinding, Hunted, HuntedScenario};
-use crate::results::hunt_details::{FindingDetails, HuntDetails, Unreached};
+use crate::Exit;
+use crate::results::hunt::{Canary, First, HuntFinding, Hunted, HuntedScenario};
+use crate::results::hunt_progress::Unreached;
 use crate::results::summary::Notice;
 use crate::text::columns::wrap;
 use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table, visible};
 
 /// The result of a hunt for a terminal. Violations come last, unexpected ones after expected ones.
 pub fn hunted_text(hunted: &Hunted, style: Style) -> String {
-    hunted_text_with(hunted, &HuntDetails::default(), style)
-}
-
-/// [`hunted_text`], with the details.
-pub fn hunted_text_with(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
     let coverage = hunted.grounds.iter().map(|scenario| (scenario.name.as_str(), &scenario.coverage));
     let mut parts = vec![grounds(hunted, style), super::properties::tables(coverage.clone(), style)];
     parts.retain(|part| !part.is_empty());
     parts.extend(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, style)).map(Block::text));
-    let (expected, unexpected): (Vec<_>, Vec<_>) =
-        hunted.findings(&details.findings).partition(|(finding, _)| finding.expected);
+    let (expected, unexpected): (Vec<_>, Vec<_>) = hunted.prey.iter().partition(|finding| finding.expected);
     parts.extend(expected.into_iter().chain(unexpected).map(|finding| finding_block(finding, style).text()));
-    parts.extend(details.unreached.iter().filter_map(unreached));
+    parts.extend(hunted.unreached.iter().filter_map(unreached));
     let (tint, found) = sentence(hunted);
     let (found, base, folder) = (style.paint(tint, &found), hunted.base, &hunted.folder);
-    let caveats = details.caveats();
+    let caveats = hunted.caveats();
     let last = format!(
         "{found} in {}, with strategy {} from seed {base}{caveats}; rerun the command to resume from {folder}\n",
         runs(hunted),
         hunted.strategy
     );
     let evidence = super::evidence::lines(&coverage.collect::<Vec<_>>(), style);
-    let suspects = details.lists.iter().flat_map(|list| &list.suspects);
+    let suspects = hunted.lists.iter().flat_map(|list| &list.suspects);
     let suspects: String = suspects.map(|name| labelled(Tint::Doubtful, "suspected", &visible(name), style)).collect();
     parts.push(evidence + &suspects + &canaries(hunted, style) + &last);
     parts.join("\n")
@@ -128,9 +122,9 @@ fn unreached(Unreached { scenario, runs, milestones, pairs }: &Unreached) -> Opt
 }
 
 /// Announces a failure that a running hunt has just saved.
-pub fn new_finding_text(finding: &HuntFinding, details: &FindingDetails, style: Style) -> String {
-    let mut block = finding_heading((finding, details), style);
-    if let Some(faults) = &details.faults {
+pub fn new_finding_text(finding: &HuntFinding, style: Style) -> String {
+    let mut block = finding_heading(finding, style);
+    if let Some(faults) = &finding.faults {
         let (earlier, last) = faults.remaining.split_at(faults.remaining.len().saturating_sub(MAX_UNTESTED));
         let omitted =
             (!earlier.is_empty()).then(|| format!("{}, and then:", counted(earlier.len() as u64, "earlier fault")));
@@ -153,35 +147,35 @@ pub(crate) fn finding_title(finding: &HuntFinding) -> (Tint, &'static str) {
 }
 
 /// The title of a violation, and its cause.
-fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
+fn finding_heading(finding: &HuntFinding, style: Style) -> Block {
     let mut block = Block::new(style);
-    let (tint, title) = if details.known.is_some() { (Tint::Doubtful, "known") } else { finding_title(finding) };
+    let (tint, title) = if finding.known.is_some() { (Tint::Doubtful, "known") } else { finding_title(finding) };
     let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
     block.title(tint, title, &format!("{}{of}", finding.signature));
     // A cause lacks the numbers and the names that vary between runs.
-    match details.summary.as_ref().and_then(|summary| summary.lines().next()) {
-        Some(message) if !details.cause.is_empty() && message.starts_with(&details.cause) => {
+    match finding.summary.as_ref().and_then(|summary| summary.lines().next()) {
+        Some(message) if !finding.cause.is_empty() && message.starts_with(&finding.cause) => {
             block.line("cause", message)
         }
         message => {
-            if !details.cause.is_empty() {
-                block.line("cause", &details.cause);
+            if !finding.cause.is_empty() {
+                block.line("cause", &finding.cause);
             }
             message.into_iter().for_each(|message| block.line("violation", message));
         }
     }
-    let evidence = details.summary.iter().flat_map(|summary| summary.lines().skip(1));
+    let evidence = finding.summary.iter().flat_map(|summary| summary.lines().skip(1));
     block.lines_below(&evidence.map(str::to_owned).collect::<Vec<_>>());
-    details.known.iter().for_each(|path| block.line("listed in", path));
-    details.trial.iter().for_each(|trial| block.line("found by", trial));
+    finding.known.iter().for_each(|path| block.line("listed in", path));
+    finding.trial.iter().for_each(|trial| block.line("found by", trial));
     block
 }
 
 /// The block of a violation.
-pub(crate) fn finding_block((finding, details): Finding<'_>, style: Style) -> Block {
-    let mut block = finding_heading((finding, details), style);
-    if let Some(faults) = details.faults.as_ref().filter(|_| !finding.expected || is_to_review(finding)) {
-        super::needed_faults::add(&mut block, faults, &format!("to find out: {}", details.blame));
+pub(crate) fn finding_block(finding: &HuntFinding, style: Style) -> Block {
+    let mut block = finding_heading(finding, style);
+    if let Some(faults) = finding.faults.as_ref().filter(|_| !finding.expected || is_to_review(finding)) {
+        super::needed_faults::add(&mut block, faults, &format!("to find out: {}", finding.blame));
     }
     match &finding.first {
         None => block.line("found in", "an existing case that still fails"),

@@ -5,9 +5,9 @@ use shaketable_sim::sort::CompactSort;
 
 use super::replay::{faithfulness, sentence};
 use super::report_block::Block;
+use crate::Exit;
 use crate::program::command;
 use crate::results::checks::Checklist;
-use crate::results::exit::Exit;
 use crate::results::regressions::{Case, Kept, Regressions};
 use crate::results::replay::{Expects, Judgement};
 use crate::text::{Cell, Style, Tint, counted, grouped, table};
@@ -46,15 +46,9 @@ impl Case {
     }
 }
 
-/// The result of `regress` for a terminal: a table of all cases, then those that are not as
-/// expected.
-pub fn regressions(regressions: &Regressions, style: Style) -> String {
-    Checklist::default().regressions(regressions, style)
-}
-
 impl Checklist {
-    /// [`regressions()`], with the cases that have used their stored settings.
-    #[doc(hidden)]
+    /// The result of `regress` for a terminal: a table of all cases, then those that are not as
+    /// expected.
     pub fn regressions(&self, regressions: &Regressions, style: Style) -> String {
         let (mut parts, failures) = self.regression_parts(regressions, style);
         parts.extend(failures);
@@ -68,7 +62,7 @@ impl Checklist {
         let mut parts = vec![overview(&regressions.cases, style), notes];
         let mut amiss: Vec<&Case> = regressions.cases.iter().filter(|case| case.exit() != Exit::Pass).collect();
         // The most serious case comes last.
-        amiss.compact_sort_by_key(|case| case.exit().weight());
+        amiss.compact_sort_by_key(|case| case.exit());
         parts.push(format!("{}\n", conclusion(regressions, amiss.len() as u64, style)));
         parts.retain(|part| !part.is_empty());
         (parts, amiss.into_iter().map(|case| block(case, style)).collect())

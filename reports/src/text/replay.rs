@@ -8,7 +8,7 @@ use super::cause::key_events;
 use super::lanes::{Bar, Lanes, lanes};
 use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
-use crate::cause::{Annotations, Row, Weight, explain};
+use crate::cause::{Row, Weight, explain};
 use crate::recording::Recording;
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
 use crate::results::replay_match::Faithful;
@@ -17,14 +17,9 @@ use crate::results::summary::Tested;
 use crate::text::{Style, Tint, counted, grouped, visible};
 
 /// The result of a single run for a terminal. The last line says how it compares with the recorded
-/// run.
-pub fn replayed(replayed: &Replayed, style: Style) -> String {
-    report(replayed, None, Vec::new(), true, style)
-}
-
-/// [`replayed()`] with the summary of the run. Unless it `is_full`, a long timeline is shortened.
+/// run. Unless it `is_full`, a long timeline is shortened.
 /// `untested` is the result of a passing run that lacks the evidence for a pass.
-pub fn replayed_with(
+pub fn replayed(
     replayed: &Replayed,
     untested: Option<&Tested>,
     summary: &RunSummary,
@@ -43,13 +38,8 @@ const HEIGHT: usize = 50;
 const MIN_DIAGRAM: usize = 14;
 
 /// A violation on one screen: the failure, its key events, and the summary of the run.
-pub fn brief_replay(
-    replayed: &Replayed,
-    (recording, annotations): (&Recording, &Annotations),
-    columns: usize,
-    style: Style,
-) -> Option<String> {
-    let (Verdict::Violation(violation), explanation) = (&replayed.verdict, explain(recording, annotations)?) else {
+pub fn brief_replay(replayed: &Replayed, recording: &Recording, columns: usize, style: Style) -> Option<String> {
+    let (Verdict::Violation(violation), explanation) = (&replayed.verdict, explain(recording)?) else {
         return None;
     };
     if violation.check == "panic" {
@@ -74,9 +64,9 @@ pub fn brief_replay(
         |line: &String| explanation.figure.is_some() && Subject::in_story(std::slice::from_ref(line)).is_some();
     head.lines("details", &Vec::from_iter(details.iter().filter(|line| !is_repeated(line)).cloned()));
     let figure = explanation.figure.as_ref().map(|figure| super::figure::figure(figure, columns, style) + "\n");
-    let (head, summary) = (head.text(), RunSummary::new(Some(recording), annotations.availability.clone()));
+    let (head, summary) = (head.text(), RunSummary::new(Some(recording), recording.availability.clone()));
     let mut more = style.paint(Tint::Faint, "`--full` shows all steps, the faults, and the state of each node");
-    more.extend(annotations.shrink.iter().map(|command| format!("\nfor a shorter run: {command}")));
+    more.extend(recording.shrink.iter().map(|command| format!("\nfor a shorter run: {command}")));
     // A figure takes the room of the run's summary, and of the diagram if it needs to.
     let summary = if figure.is_some() { Vec::new() } else { summary.rows(BRIEF_TIMELINE) };
     let rest = format!("{more}\n\n{}", report(replayed, None, summary, false, style));
@@ -173,7 +163,6 @@ pub(crate) fn faithfulness(block: &mut Block, faithful: &Faithful) {
 
 impl Replayed {
     /// Returns the last line of its report.
-    #[doc(hidden)]
     pub fn conclusion(&self) -> String {
         sentence(self).1
     }

@@ -3,7 +3,7 @@
 use crate::cause::faults::without_defaults;
 use crate::documents::format::Details;
 use crate::program::line_width;
-use crate::results::summary::Split;
+use crate::results::nondeterminism::{Split, SplitPoint};
 use crate::text::{Style, Tint, counted, grouped, width, wrapped};
 
 /// The column in which the text beside a label begins.
@@ -100,16 +100,16 @@ impl Block {
 
 /// Adds the event at which two runs with the same seed diverge, and the likely causes.
 pub(crate) fn add_divergence(block: &mut Block, split: &Split) {
-    let (split, label, causes) = split.explained();
-    match &split {
-        Split::Event { event, first, second } => {
+    let (label, causes) = split.likely_causes();
+    match &split.point {
+        SplitPoint::Event { event, first, second } => {
             let over = || "(the run has ended)".to_owned();
             block.line("event", &grouped(*event));
             split.field().inspect(|field| block.line("difference", field));
             block.line("first run", &first.clone().unwrap_or_else(over));
             block.line("second run", &second.clone().unwrap_or_else(over));
         }
-        Split::Hidden { lines } => {
+        SplitPoint::Hidden { lines } => {
             block.line("event", &format!("further runs with tracing were identical for {}", counted(*lines, "line")))
         }
     }

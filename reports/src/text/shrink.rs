@@ -62,7 +62,7 @@ mod tests {
     use shaketable_sim::time::{Instant, Span};
 
     use super::*;
-    use crate::results::exit::Exit;
+    use crate::Exit;
     use crate::results::shrink::shrunk_json;
 
     fn report() -> Shrunk {

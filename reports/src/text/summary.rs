@@ -22,14 +22,9 @@ const WIDTH: usize = 110;
 /// Counters that have a column in the table.
 const IN_TABLE: [&str; 4] = ["completed-ops", "events", "faults", "faults-acted"];
 
-/// The result of a sweep for a terminal. It ends with a newline. If something failed, the last line
-/// is the command that reproduces it.
-pub fn human(summary: &Summary, style: Style) -> String {
-    Checklist::default().human(summary, style)
-}
-
 impl Checklist {
-    /// [`human()`], with the properties that were not checked.
+    /// The result of a sweep for a terminal. It ends with a newline. If something failed, the last
+    /// line is the command that reproduces it.
     pub fn human(&self, summary: &Summary, style: Style) -> String {
         let (head, result) = self.by_scenario(summary, true, style);
         assemble(head, result, summary, style)
@@ -44,7 +39,7 @@ impl Checklist {
             self.by_folder(summary, style)
         };
         let mut order: Vec<&Tested> = all.iter().collect();
-        order.compact_sort_by_key(|scenario| std::cmp::Reverse(scenario.outcome.exit().weight()));
+        order.compact_sort_by_key(|scenario| std::cmp::Reverse(scenario.outcome.exit()));
         let blocks =
             order.into_iter().flat_map(|scenario| failure::blocks(scenario, all.len() == 1, style).into_iter().rev());
         let parts = blocks.map(Block::text).chain(tables).chain([result]);
@@ -142,7 +137,7 @@ pub(crate) fn uncounted<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> 
 fn ending(summary: &Summary, style: Style) -> impl Iterator<Item = String> {
     let alone = summary.scenarios.len() == 1;
     let mut order: Vec<&Tested> = summary.scenarios.iter().collect();
-    order.compact_sort_by_key(|scenario| scenario.outcome.exit().weight());
+    order.compact_sort_by_key(|scenario| scenario.outcome.exit());
     order.into_iter().flat_map(move |scenario| failure::blocks(scenario, alone, style)).map(Block::text)
 }
 

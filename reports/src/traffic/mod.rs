@@ -18,7 +18,6 @@ mod connection;
 mod exchange;
 mod ledger;
 mod listing;
-#[doc(hidden)]
 pub mod live;
 mod packet;
 mod preview;

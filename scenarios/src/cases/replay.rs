@@ -268,7 +268,7 @@ fn first_event_after(subject: Subject<'_>, seed: Seed, event: u64) -> Option<Str
 
 #[cfg(test)]
 mod tests {
-    use shaketable_reports::{Exit, Judgement, Split};
+    use shaketable_reports::{Exit, Judgement, Split, SplitPoint};
     use shaketable_sim::time::Instant;
 
     use super::*;
@@ -363,7 +363,11 @@ mod tests {
         let scenario = scenario("fake", "[fake]\nright = \"3:waver\"\n");
         let replay = compare(Runner::UNLIMITED, Subject::own(&scenario), Seed(3), Outputs::NONE).replayed;
         assert_eq!((replay.judgement(), replay.exit()), (Judgement::Nondeterministic, Exit::Nondeterministic));
-        assert!(matches!(replay.wavering, Some(Split::Event { event: 11, .. })), "{:?}", replay.wavering);
+        assert!(
+            matches!(replay.wavering, Some(Split { point: SplitPoint::Event { event: 11, .. }, .. })),
+            "{:?}",
+            replay.wavering
+        );
     }
 
     #[test]

@@ -135,7 +135,7 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
     }
     // Write files first: they are complete even if printing fails.
     let written = try_each(&files, |file| file.write(&(file.text)(&done, &checklist, pace)))
-        & args.report.write(|| done.document_with(&checklist, Some(pace)));
+        & args.report.write(|| done.document(&checklist, Some(pace)));
     let exit = if written { done.exit() } else { done.exit().or(Exit::Usage) };
     print(&printed(args.format, &done, &checklist, look, exit))?;
     Ok(exit)
@@ -179,7 +179,7 @@ impl OutputFile {
 /// Returns the requested files.
 fn output_files(args: &CiArgs) -> Vec<OutputFile> {
     let own = |path: &Option<PathBuf>, text| path.clone().map(|path| OutputFile { path, text, shared: false });
-    let summary = |done: &Ci, checklist: &Checklist, pace: Pace| done.document_with(checklist, Some(pace)).markdown();
+    let summary = |done: &Ci, checklist: &Checklist, pace: Pace| done.document(checklist, Some(pace)).markdown();
     let page = step_summary(args.format).filter(|_| args.summary.is_none());
     [
         own(&args.junit, |done, checklist, _| checklist.ci_junit(done)),

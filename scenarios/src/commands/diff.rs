@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::{Value, json};
-use shaketable_reports::page::annotated_comparison;
+use shaketable_reports::page::page;
 use shaketable_reports::{Difference, Exit, Side, Style, command, counted, difference};
 use shaketable_sim::time::{Instant as SimulatedTime, Span};
 
@@ -113,11 +113,7 @@ pub(super) fn diff(args: &Diff, look: &Look, tables: &Tables) -> io::Result<Exit
             (_, true) => ["failing", "nearest passing"],
             _ => ["A", "B"],
         };
-        let text = annotated_comparison(
-            [&one.shown(names[0]), &other.shown(names[1])],
-            [&one.annotations, &other.annotations],
-            &found,
-        );
+        let text = page(&one.shown(names[0]), Some((&other.shown(names[1]), &found)));
         if let Err(error) = write_atomic(path, &text) {
             tell(&format!("error: cannot write {}: {error}\n", path.display()));
             return Ok(Exit::Usage);

@@ -75,7 +75,7 @@ fn report(
     look: &Look,
     exit: Exit,
 ) -> io::Result<Exit> {
-    let written = file.write(|| summary.triage_document(checklist, pace, &collector.sweep(summary, parts)));
+    let written = file.write(|| summary.document(checklist, pace, Some(&collector.sweep(summary, parts))));
     let exit = if written { exit } else { exit.or(Exit::Usage) };
     print(&match format {
         Format::Human => checklist.failures_first(summary, details.details, stdout_style(look.color)),

@@ -9,15 +9,16 @@ use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::columns::wrap;
 use shaketable_reports::{
-    BEYOND_ASSUMPTIONS, Evidence, Exit, Judgement, Outcome, Replayed, RunSummary, Side, Style, Tested, Tint, Verdicts,
+    BEYOND_ASSUMPTIONS, Evidence, Exit, Judgement, Replayed, RunSummary, Side, Style, Tested, Tint, Verdicts,
     brief_replay, causal_slice, command, counted, explanation_json, not_checked, outcomes_junit, replay_heading,
-    replayed_json, replayed_with, states, suspects_json,
+    replayed, replayed_json, run_verdict, states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass, RunsBy};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
+use shaketable_verdicts::result;
 
 use super::shrink::OUT;
 use crate::cases::case_format::render;
@@ -166,8 +167,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let judged = judged(&scenario, &run, tables).filter(|_| result.wavering.is_none());
     let (passed, untested) =
         (judged.clone().filter(|it| it.outcome.is_good()), judged.filter(|it| !it.outcome.is_good()));
-    let report =
-        |style| logged_panics(&run, style) + &replayed_with(&result, untested.as_ref(), &summary, args.full, style);
+    let report = |style| logged_panics(&run, style) + &replayed(&result, untested.as_ref(), &summary, args.full, style);
     let mut exit = untested.as_ref().map_or(result.exit(), |tested| tested.outcome.exit());
     if let Some(digest) = traced_digest.filter(|digest| *digest != format!("{:016x}", run.digest))
         && !host_limits::were_reached(&run.coverage)
@@ -192,11 +192,11 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         let mut json = replayed_json(&result);
         json.get_mut("exit").into_iter().for_each(|code| *code = exit.code().into());
         json["summary"] = summary.json();
-        json["explanation"] = json!(recorded.as_ref().map(|run| explanation_json(&run.recording, &run.annotations)));
+        json["explanation"] = json!(recorded.as_ref().map(|run| explanation_json(&run.recording)));
         json["cause"] = cause.clone().into();
         json["minimal-faults"] = scenario.has_minimal_faults(&run).into();
         if let Some(run) = recorded.as_ref().filter(|_| lists_suspects) {
-            json["suspect-requests"] = suspects_json(&run.recording, &run.annotations);
+            json["suspect-requests"] = suspects_json(&run.recording);
         }
         json["not-checked"] = gaps(&scenario, &run).into();
         let mut evidence = json!({});
@@ -216,15 +216,14 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     if to_stdout {
         tell(&args.output.select(&report(stderr_style(look.color)), json()));
     } else if let Some(run) = recorded.as_ref().filter(|_| told && !args.full && !scenario.protocol.hosted)
-        && let Some(text) =
-            brief_replay(&result, (&run.recording, &run.annotations), columns(None), stdout_style(look.color))
+        && let Some(text) = brief_replay(&result, &run.recording, columns(None), stdout_style(look.color))
     {
         print(&text)?;
     } else {
         let style = stdout_style(look.color);
         let picture = recorded.as_ref().filter(|_| told).map(|run| {
             let recording = &run.recording;
-            let picture = causal_slice(recording, &run.annotations, columns(None), style);
+            let picture = causal_slice(recording, columns(None), style);
             let shown = recording.violation().and_then(|violation| violation.event);
             let states = shown.map(|event| states(recording, event, columns(None), style)).unwrap_or_default();
             [picture, states].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect::<String>()
@@ -319,7 +318,7 @@ fn debug(subject: Subject<'_>, seed: Seed, event: u64, tables: &Tables) -> io::R
     }
     let (text, outcome) = match judged(subject.scenario, &run, tables).filter(|tested| !tested.outcome.is_good()) {
         Some(tested) => (NOTHING_TESTED.to_owned(), tested.outcome),
-        None => (run.verdict.to_string(), Outcome::of_verdict(&run.verdict)),
+        None => (run.verdict.to_string(), result::judge(run_verdict(&run.verdict).into())),
     };
     print(&format!("{text}\n"))?;
     Ok(outcome.exit())

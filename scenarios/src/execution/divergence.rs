@@ -1,7 +1,7 @@
 //! Finds the first event at which two runs with the same seed differ.
 
 use serde_json::Value;
-use shaketable_reports::Split;
+use shaketable_reports::SplitPoint;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::trace::TextSink;
 
@@ -21,7 +21,7 @@ struct Baseline {
 
 /// Traces a run with `trace` until two traces differ, with at most `most` repetitions. A rare
 /// nondeterministic choice gives the same run most of the time.
-pub(super) fn first_difference(most: usize, trace: &dyn Fn(TextSink<'_>)) -> Split {
+pub(super) fn first_difference(most: usize, trace: &dyn Fn(TextSink<'_>)) -> SplitPoint {
     let mut first = baseline(0, trace);
     for repetition in 0..most {
         if repetition >= FEWEST && repetition * first.hashes.len() > LINES {
@@ -33,7 +33,7 @@ pub(super) fn first_difference(most: usize, trace: &dyn Fn(TextSink<'_>)) -> Spl
             line => return split_at(index, line.cloned(), second),
         }
     }
-    Split::Hidden { lines: first.hashes.len() as u64 }
+    SplitPoint::Hidden { lines: first.hashes.len() as u64 }
 }
 
 fn baseline(from: usize, trace: &dyn Fn(TextSink<'_>)) -> Baseline {
@@ -59,10 +59,10 @@ fn compare(hashes: &[u64], trace: &dyn Fn(TextSink<'_>)) -> Option<(usize, Optio
     found.or((index < hashes.len()).then_some((index, None)))
 }
 
-fn split_at(index: usize, first: Option<String>, second: Option<String>) -> Split {
+fn split_at(index: usize, first: Option<String>, second: Option<String>) -> SplitPoint {
     let number = |line: &String| line.parse::<Value>().ok()?.get("id")?.as_u64();
     let event = first.iter().chain(&second).filter_map(number).min().unwrap_or(index as u64);
-    Split::Event { event, first, second }
+    SplitPoint::Event { event, first, second }
 }
 
 #[cfg(test)]
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     /// Compares traces of `length` lines, whose last line has `last(number of the run)`.
-    fn split(length: u64, last: impl Fn(u64) -> u64) -> Split {
+    fn split(length: u64, last: impl Fn(u64) -> u64) -> SplitPoint {
         let runs = Cell::new(0);
         first_difference(100, &|sink| {
             (1..length).for_each(|_| sink("null"));
@@ -84,13 +84,13 @@ mod tests {
 
     #[test]
     fn a_rare_difference_is_found_and_the_search_ends_without_one() {
-        assert!(matches!(split(9, |run| run / 40), Split::Event { event: 9, first: Some(_), second: Some(_) }));
-        assert_eq!(split(9, |_| 0), Split::Hidden { lines: 9 });
+        assert!(matches!(split(9, |run| run / 40), SplitPoint::Event { event: 9, first: Some(_), second: Some(_) }));
+        assert_eq!(split(9, |_| 0), SplitPoint::Hidden { lines: 9 });
     }
 
     #[test]
     fn a_difference_beyond_the_kept_lines_has_both_texts() {
         let length = KEPT as u64 + 1;
-        assert!(matches!(split(length, |run| run), Split::Event { event, first: Some(_), .. } if event == length));
+        assert!(matches!(split(length, |run| run), SplitPoint::Event { event, first: Some(_), .. } if event == length));
     }
 }

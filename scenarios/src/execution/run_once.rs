@@ -159,11 +159,9 @@ impl<'a> Subject<'a> {
             RunCost::Milliseconds => 200,
             RunCost::Seconds => 3,
         };
-        let split = first_difference(repetitions, &|sink| drop(self.run_traced(seed, sink)));
-        match self.scenario.runtime.nondeterminism_causes(&|sink| drop(self.run(seed, Some(sink)))) {
-            Some(causes) => split.with_causes(&causes),
-            None => split,
-        }
+        let point = first_difference(repetitions, &|sink| drop(self.run_traced(seed, sink)));
+        let causes = self.scenario.runtime.nondeterminism_causes(&|sink| drop(self.run(seed, Some(sink))));
+        Split { point, causes: causes.unwrap_or_default() }
     }
 }
 

@@ -396,7 +396,7 @@ impl Part {
         }
         self.remark_on_bounds();
         let unmet = self.unmet();
-        (Outcome::of(self.facts(&unmet)), unmet)
+        (result::judge(self.facts(&unmet)), unmet)
     }
 
     /// Returns the coverage that was not reached.

@@ -2,7 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
-use shaketable_reports::{Exit, Found, Outcome, Seeds, Split, Style, Tested, human};
+use shaketable_reports::{Checklist, Exit, Found, Outcome, Seeds, SplitPoint, Style, Tested, run_verdict};
+use shaketable_verdicts::result;
 
 use super::*;
 use crate::scenario::Strategy;
@@ -87,7 +88,7 @@ fn violations_are_counted_by_signature_and_the_cheapest_is_shown_and_saved() {
     assert_eq!(folder.files(), ["fake-invariant-order-11.toml", "fake-invariant-safety-10.toml"]);
     let case = folder.0.join("fake-invariant-safety-10.toml");
     assert_eq!(tested.violations[0].example.reproduce, format!("shaketable replay {}", case.display()));
-    assert!(human(&summary, Style::Plain).ends_with("fake-invariant-order-11.toml\n"));
+    assert!(Checklist::default().human(&summary, Style::Plain).ends_with("fake-invariant-order-11.toml\n"));
 }
 
 #[test]
@@ -141,7 +142,7 @@ fn the_same_seed_with_two_runs_is_nondeterministic_and_shows_where_they_part() {
     assert_eq!(tested.outcome, Outcome::Nondeterministic);
     let wavering = tested.wavering.unwrap();
     assert_eq!((wavering.seeds, wavering.first), (1, 0));
-    let Split::Event { event: 11, first: Some(first), second: Some(second) } = wavering.split else {
+    let SplitPoint::Event { event: 11, first: Some(first), second: Some(second) } = wavering.split.point else {
         panic!("{:?}", wavering.split)
     };
     assert!(first.contains(r#""id":11"#) && second.contains(r#""id":11"#) && first != second);
@@ -171,13 +172,13 @@ fn a_check_by_itself_expects_any_of_its_properties() {
 fn what_never_shows_got_away() {
     let rest = format!("[fake]\nwrong = \"3:order 40:safety\"\n{EXPECT_SAFETY}");
     let tested = tested("away", "fake/broken", &rest);
-    assert_eq!((tested.outcome, tested.seeds.ran), (Outcome::GotAway, 40));
+    assert_eq!((tested.outcome, tested.seeds.ran), (Outcome::Missed, 40));
     assert_eq!(only(&tested.violations).signature, "invariant/order");
 }
 
 #[test]
 fn the_right_protocol_must_survive_the_seeds_up_to_the_one_that_catches() {
-    for (seed, outcome) in [(6, Outcome::RightViolated), (7, Outcome::Caught)] {
+    for (seed, outcome) in [(6, Outcome::ReferenceViolated), (7, Outcome::Caught)] {
         let rest = format!("[fake]\nwrong = \"6:safety\"\nright = \"{seed}:order\"\n{EXPECT_SAFETY}");
         assert_eq!(tested("right", "fake/broken", &rest).outcome, outcome, "violated at {seed}");
     }
@@ -204,7 +205,7 @@ fn too_few_seeds_to_catch_anything_are_inconclusive() {
         (6..7, Outcome::Caught, 1),
         (0..6, Outcome::Inconclusive, 6),
         (5..500, Outcome::Caught, 2),
-        (7..500, Outcome::GotAway, 40),
+        (7..500, Outcome::Missed, 40),
     ] {
         let tested = chosen("few", "fake/broken", &rest, &Choice::Range(seeds.clone()));
         assert_eq!((tested.outcome, tested.seeds.ran), (outcome, ran), "{seeds:?}");
@@ -325,8 +326,11 @@ fn a_host_limit_in_one_of_two_executions_is_no_nondeterminism() {
     ] {
         let scenario = scenario("fake", &format!("[fake]\nright = '0:{script}'"));
         let attempt = unlimited(Runner::UNLIMITED.attempt(Subject::own(&scenario), Seed(0), true));
-        let found =
-            if attempt.deterministic { Outcome::of_verdict(&attempt.run.verdict) } else { Outcome::Nondeterministic };
+        let found = if attempt.deterministic {
+            result::judge(run_verdict(&attempt.run.verdict).into())
+        } else {
+            Outcome::Nondeterministic
+        };
         assert_eq!(found, outcome, "{script}");
         assert_eq!(Subject::own(&scenario).varies(&attempt.run), !attempt.deterministic, "{script}");
     }

@@ -6,9 +6,9 @@ use std::path::Path;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
-use shaketable_reports::page::{MAX_DETAILS, Property, Shown, annotated_page};
+use shaketable_reports::page::{MAX_DETAILS, Property, Shown, page};
 use shaketable_reports::recording::{Reader, Recording, Unreadable};
-use shaketable_reports::{Annotations, Check, CheckResult, Side, Stage, Verdicts, command};
+use shaketable_reports::{Check, CheckResult, Side, Stage, Verdicts, command};
 use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
@@ -41,14 +41,12 @@ pub(crate) struct TracedRun {
     pub(crate) reproduce: String,
     /// Checked properties.
     pub(crate) properties: Vec<Property>,
-    /// Further facts for the explanation of a violation.
-    pub(crate) annotations: Annotations,
 }
 
 impl TracedRun {
     /// Returns the page of the run.
     pub(crate) fn page(&self) -> String {
-        annotated_page(&self.shown("this run"), &self.annotations)
+        page(&self.shown("this run"), None)
     }
 
     /// Returns the run for a page, under this name.
@@ -188,23 +186,23 @@ fn record_lines(
     tables: &Tables,
     source: &dyn Fn(Lines<'_>),
 ) -> TracedRun {
-    let (recording, annotations, reported) = read_lines(Path::new(""), keep, &mut |lines| {
+    let (mut recording, reported) = read_lines(Path::new(""), keep, &mut |lines| {
         source(lines);
         Ok(())
     })
     .expect("a run has a header");
-    let properties = [reported, properties(&recording, &annotations, Some(subject.scenario.checks()), tables)].concat();
+    let properties = [reported, properties(&recording, Some(subject.scenario.checks()), tables)].concat();
     let Subject { scenario, side } = subject;
     let kept = scenario.recorded.as_ref().is_some_and(|recorded| recorded.seed == seed.0);
     let reproduce = match side {
         Side::Own if kept => command(&format!("replay {}", quoted(&scenario.path))),
         _ => from_seed(&scenario.path, scenario.strategy, side, seed.0),
     };
-    let mut annotations = with_bug(annotations, &recording, tables);
+    recording.bug = bug_doc(&recording, tables);
     let is_shrunk = scenario.recorded.as_ref().is_some_and(|recorded| recorded.shrunk_from.is_some());
     let may_shrink = side == Side::Own && !is_shrunk && !scenario.protocol.hosted && recording.events.len() > LONG_RUN;
-    annotations.shrink = may_shrink.then(|| shrinking(&scenario.path, scenario.strategy, seed.0));
-    TracedRun { annotations, recording, reproduce, properties }
+    recording.shrink = may_shrink.then(|| shrinking(&scenario.path, scenario.strategy, seed.0));
+    TracedRun { recording, reproduce, properties }
 }
 
 fn run_lines(subject: Subject<'_>, seed: Seed, lines: Lines<'_>) {
@@ -224,7 +222,7 @@ fn read_lines(
     path: &Path,
     keep: Keep,
     source: &mut dyn FnMut(Lines<'_>) -> Result<(), String>,
-) -> Result<(Recording, Annotations, Vec<Property>), String> {
+) -> Result<(Recording, Vec<Property>), String> {
     let mut pass = |mut reader: Reader| {
         let mut footer = Value::Null;
         source(&mut |line| {
@@ -233,13 +231,12 @@ fn read_lines(
             }
             reader.text(line)
         })?;
-        let annotations = reader.annotations();
         let recording = reader.finish().map_err(|error| format!("error: {}: {error}\n", path.display()))?;
         let reported = reported_properties(&footer, &recording);
-        Ok((recording, annotations, reported))
+        Ok((recording, reported))
     };
     let first = pass(if keep == Keep::All { Reader::new() } else { Reader::with_last_details(MAX_DETAILS) })?;
-    let Some(second) = Reader::for_violation(&first.0, &first.1, MAX_DETAILS) else { return Ok(first) };
+    let Some(second) = Reader::for_violation(&first.0, MAX_DETAILS) else { return Ok(first) };
     drop(first);
     pass(second)
 }
@@ -285,7 +282,7 @@ fn file_lines(path: &Path, lines: Lines<'_>) -> Result<(), String> {
 
 fn read_trace(path: &Path, keep: Keep, tables: &Tables) -> Result<TracedRun, String> {
     let mut header = None;
-    let (recording, annotations, reported) = read_lines(path, keep, &mut |lines| {
+    let (mut recording, reported) = read_lines(path, keep, &mut |lines| {
         file_lines(path, &mut |line| {
             header.get_or_insert_with(|| json::parse(line));
             lines(line)
@@ -293,30 +290,24 @@ fn read_trace(path: &Path, keep: Keep, tables: &Tables) -> Result<TracedRun, Str
     })?;
     let strategy = header.as_ref().and_then(|header| Strategy::deserialize(&header["strategy"]).ok());
     let checks = header.and_then(|header| Vec::<Check>::deserialize(header.get("checks")?).ok());
-    let properties = [reported, properties(&recording, &annotations, checks, tables)].concat();
+    let properties = [reported, properties(&recording, checks, tables)].concat();
     // A trace may be an excerpt, or come from another version. Its run may not be reproducible
     // exactly, but the seed is known.
     let about = &recording.about;
     let reproduce = from_seed(Path::new(&about.scenario), strategy.unwrap_or_default(), Side::Own, about.seed);
-    Ok(TracedRun { annotations: with_bug(annotations, &recording, tables), recording, reproduce, properties })
+    recording.bug = bug_doc(&recording, tables);
+    Ok(TracedRun { recording, reproduce, properties })
 }
 
-/// Adds the description of the run's planted bug.
-fn with_bug(mut annotations: Annotations, recording: &Recording, tables: &Tables) -> Annotations {
-    annotations.bug = recording.about.protocol.split_once('/').and_then(|(protocol, bug)| {
-        let protocol = tables.protocols.iter().find(|known| known.name == protocol)?;
-        Some(protocol.bugs.iter().find(|known| known.name == bug)?.doc.to_owned())
-    });
-    annotations
+/// Returns the description of the run's planted bug.
+fn bug_doc(recording: &Recording, tables: &Tables) -> Option<String> {
+    let (protocol, bug) = recording.about.protocol.split_once('/')?;
+    let protocol = tables.protocols.iter().find(|known| known.name == protocol)?;
+    Some(protocol.bugs.iter().find(|known| known.name == bug)?.doc.to_owned())
 }
 
 /// Returns the properties of a run, each with its result. Older traces have no `checks`.
-fn properties(
-    recording: &Recording,
-    annotations: &Annotations,
-    checks: Option<Vec<Check>>,
-    tables: &Tables,
-) -> Vec<Property> {
+fn properties(recording: &Recording, checks: Option<Vec<Check>>, tables: &Tables) -> Vec<Property> {
     let name = recording.about.protocol.split('/').next().unwrap_or_default();
     let protocol = tables.protocols.iter().find(|protocol| protocol.name == name);
     let invariants = protocol.map_or(&[][..], |protocol| &protocol.properties);
@@ -340,7 +331,7 @@ fn properties(
         broken: Vec::new(),
         undecided: Vec::new(),
         served: recording.operations.iter().any(|operation| operation.to.is_some()),
-        recovered: !annotations.is_recovery_unobserved,
+        recovered: !recording.is_recovery_unobserved,
     };
     let property = |check: &Check| {
         let (name, result) = (check.short_name(), check.result(&runs));

@@ -34,7 +34,6 @@ impl Metrics<'_> {
     ///
     /// # Errors
     /// If the interval is too short or too long for the run.
-    #[doc(hidden)]
     pub fn json(&self, interval: Span) -> Result<Value, String> {
         let times = self.times(interval)?;
         let mut series = Vec::new();

@@ -63,13 +63,13 @@ impl Reader {
     /// Records the changes in the data of the node, and the senders of released messages.
     pub(super) fn data(&mut self, line: &Object<'_>, event: Place) {
         if let Some(list) = line.get("data") {
-            let mut data = std::mem::take(&mut self.annotations.data);
+            let mut data = std::mem::take(&mut self.recording.data);
             data.read(list, event, &|number| self.place(number));
-            self.annotations.data = data;
+            self.recording.data = data;
         }
         if let Some(list) = line.get("senders") {
             let senders = json::items(list).filter_map(|number| self.place(number.parse().ok()?)).collect();
-            self.annotations.senders.insert(event, senders);
+            self.recording.senders.insert(event, senders);
         }
     }
 

@@ -4,7 +4,7 @@ mod json;
 
 pub use json::checked_json;
 
-use super::exit::Exit;
+use crate::Exit;
 
 /// A history, and the result of checking it.
 #[derive(Clone, PartialEq, Eq, Debug)]

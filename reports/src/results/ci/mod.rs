@@ -10,14 +10,13 @@ mod status;
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json as value};
-use shaketable_verdicts::result::Facts;
+use shaketable_verdicts::result::{Facts, combine, judge};
 
 use super::checks::Checklist;
-use super::exit::Exit;
 use super::json::scenario as scenario_json;
-use super::outcome::exit_of;
 use super::regressions::{Case, Regressions};
 use super::summary::{Found, Outcome, Tested};
+use crate::Exit;
 
 pub(crate) use status::Failure;
 pub use status::Status;
@@ -115,7 +114,7 @@ impl Ci {
     /// inconclusive.
     pub fn exit(&self) -> Exit {
         let skipped = self.cut_short.map(|_| Outcome::Unfinished);
-        exit_of(self.finished().chain(skipped), self.cut_short == Some(CutShort::Interrupt))
+        combine(self.finished().chain(skipped), self.cut_short == Some(CutShort::Interrupt)).exit()
     }
 
     /// Returns the results of the scenarios and cases that have one.
@@ -182,7 +181,7 @@ fn ended(mut tested: Tested) -> Tested {
         // It has no failure, and the scenario's own seeds have supplied the evidence.
         let (has_inconclusive_run, has_stated_excess) = (tested.inconclusive.is_some(), tested.excess.is_some());
         tested.outcome =
-            Outcome::of(Facts { has_inconclusive_run, has_stated_excess, has_valid_run: true, ..Facts::default() });
+            judge(Facts { has_inconclusive_run, has_stated_excess, has_valid_run: true, ..Facts::default() });
     }
     tested
 }
@@ -225,18 +224,13 @@ fn join(known: &mut Tested, later: Tested) {
     }
 }
 
-/// The result as JSON.
-///
-/// - `own`, and `scenarios` in `fresh`, have the format of a [sweep](mod@crate::json). Each
-///   scenario also has `properties`, with `name`, `status` (`held`, `broken`, `unsteady`,
-///   `unknown`) and `why`.
-/// - `regressions` has the format of [its own report](crate::regressions_json).
-pub fn ci_json(ci: &Ci) -> Value {
-    Checklist::default().ci_json(ci)
-}
-
 impl Checklist {
-    /// [`ci_json()`], with the properties that were not checked.
+    /// The result as JSON.
+    ///
+    /// - `own`, and `scenarios` in `fresh`, have the format of a [sweep](mod@crate::json). Each
+    ///   scenario also has `properties`, with `name`, `status` (`held`, `broken`, `unsteady`,
+    ///   `unknown`) and `why`.
+    /// - `regressions` has the format of [its own report](crate::regressions_json).
     pub fn ci_json(&self, ci: &Ci) -> Value {
         let all = |scenarios: &[Examined]| scenarios.iter().map(|one| examined(one, self)).collect::<Vec<_>>();
         let fresh = |fresh: &Fresh| value!({ "from": fresh.from, "scenarios": all(&fresh.scenarios) });

@@ -6,8 +6,9 @@ use shaketable_sim::time::Instant;
 use super::{About, Examined, Property};
 use crate::results::checks::{CheckResult, Checklist, covers};
 use crate::results::evidence::{Evidence, Gap};
+use crate::results::nondeterminism::SplitPoint;
 use crate::results::properties::PropertyResult;
-use crate::results::summary::{Found, Outcome, Side, Split, Tested};
+use crate::results::summary::{Found, Outcome, Side, Tested};
 use crate::text::{counted, grouped};
 
 /// Whether a scenario has a property.
@@ -157,7 +158,7 @@ fn caught(tested: &Tested) -> Option<Status> {
     let sought = tested.sought.as_ref().filter(|sought| sought.caught.is_none())?;
     let (signature, ran) = (&sought.signature, counted(tested.seeds.ran, "seed"));
     match tested.outcome {
-        Outcome::GotAway => Some(Status::Broken(without_run(format!("{signature} was not caught in {ran}")))),
+        Outcome::Missed => Some(Status::Broken(without_run(format!("{signature} was not caught in {ran}")))),
         Outcome::Unfinished => None,
         _ => Some(Status::Unknown(format!(
             "{signature} has not been caught in {ran}; the limit is {}",
@@ -221,9 +222,9 @@ fn deterministic(tested: &Tested) -> Option<Status> {
         return (tested.outcome == Outcome::Nondeterministic).then(diverged);
     };
     let message = format!("seed {} gave two different runs", wavering.first);
-    let (split, label, causes) = wavering.split.explained();
-    let mut story = match &split {
-        Split::Event { event, first, second } => {
+    let (split, (label, causes)) = (&wavering.split, wavering.split.likely_causes());
+    let mut story = match &split.point {
+        SplitPoint::Event { event, first, second } => {
             let line = |line: &Option<String>| line.clone().unwrap_or_else(|| "(end of run)".to_owned());
             vec![
                 format!("event {event}"),
@@ -231,7 +232,7 @@ fn deterministic(tested: &Tested) -> Option<Status> {
                 format!("second run: {}", line(second)),
             ]
         }
-        Split::Hidden { lines } => vec![format!("further traced runs were identical for all {lines} lines")],
+        SplitPoint::Hidden { lines } => vec![format!("further traced runs were identical for all {lines} lines")],
     };
     story.extend(split.field().map(|field| format!("difference: {field}")));
     story.extend(causes.iter().map(|cause| format!("{label} {cause}")));

@@ -2,8 +2,8 @@ use serde_json::{Value, json};
 use shaketable_sim::time::{Instant, Span};
 
 use super::*;
+use crate::Exit;
 use crate::results::blame::{Told, blamed_json};
-use crate::results::exit::Exit;
 
 fn point(event: u64, failing: u64) -> Point {
     Point { event, at: Instant::ZERO + Span::millis(event), failing, undecided: 0, of: 100 }

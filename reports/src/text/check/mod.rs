@@ -3,8 +3,8 @@
 mod picture;
 mod table;
 
+use crate::Exit;
 use crate::results::check::{Act, Checked, Findings, Judged, Reached, Violation, Wrong};
-use crate::results::exit::Exit;
 use crate::text::{Style, Tint, also_in_lines, counted};
 
 /// Maximum length of an operation or answer, in columns.
@@ -39,7 +39,6 @@ pub fn checked(checked: &Checked, width: usize, style: Style) -> String {
 }
 
 /// Like [`checked`], with the evidence against all levels.
-#[doc(hidden)]
 pub fn checked_in_full(checked: &Checked, width: usize, style: Style) -> String {
     checked_to(Extent::Full, checked, width, style)
 }

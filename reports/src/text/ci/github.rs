@@ -6,9 +6,9 @@
 
 use shaketable_sim::digest::digest_of;
 
+use crate::Exit;
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined, Property, Status};
-use crate::results::exit::Exit;
 use crate::results::regressions::Case;
 use crate::text::Style;
 
@@ -45,15 +45,11 @@ pub fn ci_github(ci: &Ci) -> String {
     text
 }
 
-/// The log of a step: the result for people, then the [workflow commands](ci_github).
-///
-/// If a protocol's text looks like a command, the runner is told to obey none while it reads that.
-pub fn ci_github_log(ci: &Ci, style: Style) -> String {
-    Checklist::default().ci_github_log(ci, style)
-}
-
 impl Checklist {
-    /// [`ci_github_log()`], with the properties that were not checked.
+    /// The log of a step: the result for people, then the [workflow commands](ci_github).
+    ///
+    /// If a protocol's text looks like a command, the runner is told to obey none while it reads
+    /// that.
     pub fn ci_github_log(&self, ci: &Ci, style: Style) -> String {
         let (text, commands) = (self.ci_human(ci, style), ci_github(ci));
         if !text.contains("##[") && !text.split(['\n', '\r']).any(|line| line.trim_start().starts_with("::")) {

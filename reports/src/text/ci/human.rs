@@ -6,21 +6,16 @@ use std::cmp::Reverse;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 
+use crate::Exit;
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined};
 use crate::results::evidence::Evidence;
-use crate::results::exit::Exit;
 use crate::results::summary::{Outcome, Tested};
 use crate::text::failure;
 use crate::text::report_block::Block;
 use crate::text::service::ServiceTable;
 use crate::text::summary::{gaps, properties, uncounted};
 use crate::text::{Style, Tint, counted, evidence, grouped};
-
-/// The result of `ci` for a terminal.
-pub fn ci_human(ci: &Ci, style: Style) -> String {
-    Checklist::default().ci_human(ci, style)
-}
 
 impl Checklist {
     /// Lists what a scenario has not checked or tested, one item per line.
@@ -30,7 +25,7 @@ impl Checklist {
         unchecked.chain(untested).collect()
     }
 
-    /// [`ci_human()`], with the properties that were not checked.
+    /// The result of `ci` for a terminal.
     pub fn ci_human(&self, ci: &Ci, style: Style) -> String {
         let own: Vec<Tested> = ci.own.iter().map(|examined| examined.tested.clone()).collect();
         let mut parts = Vec::new();
@@ -46,7 +41,7 @@ impl Checklist {
         if let Some(fresh) = &ci.fresh {
             parts.push(self.part(&format!("fresh seeds from {}", fresh.from), &fresh.scenarios, String::new(), style));
         }
-        parts.compact_sort_by_key(|(exit, _)| Reverse(exit.weight()));
+        parts.compact_sort_by_key(|(exit, _)| Reverse(*exit));
         let mut texts: Vec<String> = parts.into_iter().map(|(_, text)| text).collect();
         texts.extend(ci.left_out().map(|left| format!("{}\n", style.paint(Tint::Doubtful, &left))));
         texts.join("\n")
@@ -56,7 +51,7 @@ impl Checklist {
         let tested: Vec<Tested> = scenarios.iter().map(|examined| examined.tested.clone()).collect();
         let exit = scenarios.iter().map(Examined::exit).fold(Exit::Pass, Exit::or);
         let mut order: Vec<&Tested> = tested.iter().collect();
-        order.compact_sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
+        order.compact_sort_by_key(|tested| Reverse(tested.outcome.exit()));
         let blocks = order.into_iter().flat_map(|tested| failure::blocks(tested, false, style).into_iter().rev());
         let mut parts = Vec::from_iter(blocks.map(Block::text));
         parts.extend([

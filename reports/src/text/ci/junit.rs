@@ -9,20 +9,15 @@
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
+use crate::Exit;
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined, Failure, Property, Status};
 use crate::results::evidence::Evidence;
-use crate::results::exit::Exit;
 use crate::results::regressions::Case;
 use crate::text::{counted, grouped, service};
 
-/// The result of `ci` as JUnit XML.
-pub fn ci_junit(ci: &Ci) -> String {
-    Checklist::default().ci_junit(ci)
-}
-
 impl Checklist {
-    /// [`ci_junit()`], with the properties that were not checked.
+    /// The result of `ci` as JUnit XML.
     pub fn ci_junit(&self, ci: &Ci) -> String {
         let mut report = Report::new("shaketable");
         report.add_test_suites(ci.own.iter().map(|examined| suite(examined, "", self)));

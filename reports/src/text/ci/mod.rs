@@ -4,6 +4,4 @@ mod github;
 mod human;
 pub(crate) mod junit;
 
-pub use github::{ci_github, ci_github_log};
-pub use human::ci_human;
-pub use junit::ci_junit;
+pub use github::ci_github;

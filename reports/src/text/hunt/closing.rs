@@ -8,7 +8,7 @@ use super::{is_to_review, sentence, unusable_runs};
 use crate::program::line_width;
 use crate::results::evidence::{Evidence, NO_EFFECTIVE_FAULT, UNFINISHED_LIST};
 use crate::results::hunt::{Hunted, HuntedScenario};
-use crate::results::hunt_details::{HuntDetails, ListProgress};
+use crate::results::hunt_progress::ListProgress;
 use crate::text::cells::{faint, labelled, plain};
 use crate::text::columns::wrap;
 use crate::text::report_block::Block;
@@ -27,7 +27,7 @@ const MAX_QUOTED: usize = 4;
 const ROUTINE_GAPS: [&str; 2] = ["longer-outages", "masked-data"];
 
 /// Returns the text that follows the findings. `pages` are those that no finding has named.
-pub fn hunt_closing_text(hunted: &Hunted, details: &HuntDetails, pages: &[&str], style: Style) -> String {
+pub fn hunt_closing_text(hunted: &Hunted, pages: &[&str], style: Style) -> String {
     let mut parts = vec![String::new()];
     // Many scenarios often have the same problem, and the table counts the runs of all.
     let first = |has_problem: fn(&&HuntedScenario) -> bool| hunted.grounds.iter().find(has_problem);
@@ -39,18 +39,18 @@ pub fn hunt_closing_text(hunted: &Hunted, details: &HuntDetails, pages: &[&str],
         scenario.inconclusive.iter_mut().for_each(|notice| notice.why = shortened(&notice.why));
         parts.extend(unusable_runs(&scenario, style).into_iter().map(Block::text));
     }
-    parts.push(counts(hunted, details, style));
+    parts.push(counts(hunted, style));
 
     let line = |(tint, label, text): Note| labelled(tint, label, &visible(&text), style);
-    let mut notes = String::from_iter(remarks(hunted, details).into_iter().chain(others(hunted, details)).map(line));
+    let mut notes = String::from_iter(remarks(hunted).into_iter().chain(others(hunted)).map(line));
     match pages {
         [] => {}
         [page] => notes += &format!("{}         {page}\n", style.paint(Tint::Faint, "page")),
         _ => notes += &format!("{}        {}/*.html\n", style.paint(Tint::Faint, "pages"), hunted.folder),
     }
     parts.extend((!notes.is_empty()).then_some(notes));
-    let next = style.paint(Tint::Faint, &wrap(&next_step(hunted, details), line_width(WIDTH)).join("\n"));
-    parts.push(format!("{next}\n{}\n", result(hunted, details, style)));
+    let next = style.paint(Tint::Faint, &wrap(&next_step(hunted), line_width(WIDTH)).join("\n"));
+    parts.push(format!("{next}\n{}\n", result(hunted, style)));
     parts.join("\n")
 }
 
@@ -66,8 +66,8 @@ fn shortened(reason: &str) -> String {
     Vec::from_iter(kept).join("\n")
 }
 
-fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
-    let has_suite = details.lists.iter().any(|list| list.survived.is_some());
+fn counts(hunted: &Hunted, style: Style) -> String {
+    let has_suite = hunted.lists.iter().any(|list| list.survived.is_some());
     let row = |name: &str, tried: String, survived: Option<u64>, failed: u64, others: &[(u64, &str)]| {
         let others = others.iter().filter(|(count, _)| *count > 0);
         let others = Vec::from_iter(others.map(|(count, label)| format!("{} {label}", grouped(*count))));
@@ -79,7 +79,7 @@ fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
     };
     let headings = ["", "tried", "failed"].into_iter().chain(has_suite.then_some("survived")).chain([""]);
     let mut rows = vec![Vec::from_iter(headings.map(|text| faint(text.to_owned())))];
-    for lists in groups(&details.lists, |list| list.name) {
+    for lists in groups(&hunted.lists, |list| list.name) {
         let sum = |count: fn(&ListProgress) -> usize| lists.iter().map(|list| count(list) as u64).sum::<u64>();
         let others = [
             (sum(|list| list.suspects.len()), "suspected"),
@@ -92,7 +92,7 @@ fn counts(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
         rows.push(row(lists[0].name, tried, survived, sum(|list| list.failed), &others));
     }
     let name = |scenario: &HuntedScenario| match hunted.grounds.len() {
-        1 if !details.lists.is_empty() => "in all".to_owned(),
+        1 if !hunted.lists.is_empty() => "in all".to_owned(),
         ..=MAX_SCENARIOS => scenario.name.clone(),
         _ => scenario.protocol.split('/').next().unwrap_or_default().to_owned(),
     };
@@ -131,7 +131,7 @@ fn groups<T, K: PartialEq>(items: &[T], key: impl Fn(&T) -> K) -> Vec<Vec<&T>> {
 type Note = (Tint, &'static str, String);
 
 /// Returns the first remark of each kind that may change a decision.
-fn remarks(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
+fn remarks(hunted: &Hunted) -> Vec<Note> {
     let mut all: Vec<((String, bool), Note)> = Vec::new();
     for scenario @ HuntedScenario { name, coverage, .. } in &hunted.grounds {
         let place = if hunted.grounds.len() > 1 { format!("in {name}: ") } else { String::new() };
@@ -155,7 +155,7 @@ fn remarks(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
             let is_shown = match gap.kind.as_str() {
                 // It describes only the passing runs.
                 NO_EFFECTIVE_FAULT if scenario.finding > 0 => false,
-                UNFINISHED_LIST => details.remaining_runs == 0,
+                UNFINISHED_LIST => hunted.remaining_runs == 0,
                 _ if gap.prevents_pass => true,
                 // Generated faults always leave some runs without service.
                 "incomplete-workload" => !is_usual(EvidenceCounter::WorkloadCompleted),
@@ -179,13 +179,13 @@ fn first_of(mut notes: Vec<Note>, most: usize) -> Vec<Note> {
 }
 
 /// Returns the notes on suspects, on failures that do not count, and on missed canaries.
-fn others(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
-    let suspects = details.lists.iter().flat_map(|list| &list.suspects);
+fn others(hunted: &Hunted) -> Vec<Note> {
+    let suspects = hunted.lists.iter().flat_map(|list| &list.suspects);
     let mut notes = first_of(suspects.map(|name| (Tint::Doubtful, "suspected", name.clone())).collect(), MAX_NAMED);
-    let expected = hunted.findings(&details.findings).filter(|(finding, _)| finding.expected && !is_to_review(finding));
-    let expected = expected.map(|(finding, details)| {
-        let name = if details.cause.is_empty() { &finding.signature } else { &details.cause };
-        match &details.known {
+    let expected = hunted.prey.iter().filter(|finding| finding.expected && !is_to_review(finding));
+    let expected = expected.map(|finding| {
+        let name = if finding.cause.is_empty() { &finding.signature } else { &finding.cause };
+        match &finding.known {
             Some(path) => (Tint::Doubtful, "known", format!("{name}; listed in {path}")),
             None => (Tint::Good, "expected", format!("{name}, in {}", finding.protocol)),
         }
@@ -198,8 +198,8 @@ fn others(hunted: &Hunted, details: &HuntDetails) -> Vec<Note> {
     notes
 }
 
-fn next_step(hunted: &Hunted, details: &HuntDetails) -> String {
-    let rest = match (details.remaining_runs, details.remaining_time) {
+fn next_step(hunted: &Hunted) -> String {
+    let rest = match (hunted.remaining_runs, hunted.remaining_time) {
         (0, _) if hunted.interrupted => "The same command resumes the hunt. ".to_owned(),
         (0, _) => String::new(),
         (runs, None) => {
@@ -215,8 +215,8 @@ fn next_step(hunted: &Hunted, details: &HuntDetails) -> String {
 }
 
 /// Returns the last line. It is never wrapped, because scripts and people read it alone.
-fn result(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
+fn result(hunted: &Hunted, style: Style) -> String {
     let (tint, found) = sentence(hunted);
-    let tint = if tint == Tint::Good && !details.caveats().is_empty() { Tint::Doubtful } else { tint };
-    style.paint(tint, &format!("{found} in {}{}", counted(hunted.runs(), "run"), details.caveats()))
+    let tint = if tint == Tint::Good && !hunted.caveats().is_empty() { Tint::Doubtful } else { tint };
+    style.paint(tint, &format!("{found} in {}{}", counted(hunted.runs(), "run"), hunted.caveats()))
 }

@@ -4,11 +4,10 @@ use shaketable_sim::run::Verdict;
 
 use super::is_to_review;
 use crate::cause::contents::{cut, log_line};
-use crate::cause::{self, Annotations, Weight, faults};
+use crate::cause::{self, Weight, faults};
 use crate::program::line_width;
 use crate::recording::Recording;
 use crate::results::hunt::HuntFinding;
-use crate::results::hunt_details::FindingDetails;
 use crate::text::columns::{padded, wrap};
 use crate::text::{Style, Tint, counted, visible, width};
 
@@ -48,21 +47,20 @@ fn headline(signature: &str, story: &[String]) -> String {
 
 impl Synopsis {
     /// Describes a failure of programs, for which a hunt stores all that is needed.
-    pub fn of_programs(details: &FindingDetails) -> Synopsis {
-        let mut lines = details.summary.as_deref().unwrap_or(&details.cause).lines();
+    pub fn of_programs(finding: &HuntFinding) -> Synopsis {
+        let mut lines = finding.summary.as_deref().unwrap_or(&finding.cause).lines();
         let headline = lines.next().unwrap_or_default().to_owned();
-        let faults = details.faults.as_ref().map_or_else(Vec::new, |needed| match &needed.remaining[..] {
+        let faults = finding.faults.as_ref().map_or_else(Vec::new, |needed| match &needed.remaining[..] {
             [] => vec!["none".to_owned()],
             remaining => fault_lines(remaining.iter().map(|fault| faults::with_time(fault)).collect(), 0),
         });
         // The trial may name faults that the case no longer has.
-        let is_whole = details.faults.as_ref().is_none_or(|needed| needed.removed == 0);
-        let trial = details.trial.iter().filter(|_| is_whole).map(|trial| ("found by".to_owned(), trial.clone()));
+        let is_whole = finding.faults.as_ref().is_none_or(|needed| needed.removed == 0);
+        let trial = finding.trial.iter().filter(|_| is_whole).map(|trial| ("found by".to_owned(), trial.clone()));
         Synopsis { headline, faults, facts: trial.chain(lines.map(fact)).collect() }
     }
 
     /// Describes a violation without its trace, and so only counts the faults.
-    #[doc(hidden)]
     pub fn of_verdict(verdict: &Verdict, faults: usize) -> Synopsis {
         let Verdict::Violation(violation) = verdict else { return Synopsis::default() };
         let faults =
@@ -75,10 +73,10 @@ impl Synopsis {
     }
 
     /// Describes the violation in the trace of a protocol, if it has one.
-    pub fn of_run(recording: &Recording, annotations: &Annotations) -> Option<Synopsis> {
+    pub fn of_run(recording: &Recording) -> Option<Synopsis> {
         let violation = recording.violation()?;
         let headline = headline(&violation.signature, &violation.story);
-        let Some(cause::Explanation { summary, rows, .. }) = cause::explain(recording, annotations) else {
+        let Some(cause::Explanation { summary, rows, .. }) = cause::explain(recording) else {
             return Some(Synopsis { headline, ..Synopsis::default() });
         };
         let mut facts = Vec::new();

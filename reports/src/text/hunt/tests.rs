@@ -2,7 +2,7 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
 
 use super::*;
-use crate::results::exit::Exit;
+use crate::Exit;
 use crate::results::hunt::{HuntFinding, hunted_json};
 
 fn ground() -> HuntedScenario {
@@ -21,6 +21,8 @@ fn ground() -> HuntedScenario {
         excess: None,
         inconclusive: None,
         wavering: None,
+        crash_sites: None,
+        patterns: Vec::new(),
     }
 }
 
@@ -39,7 +41,7 @@ fn hunt() -> Hunted {
         elapsed: Span::secs(4),
         grounds: vec![ground()],
         canaries: vec![canary],
-        prey: Vec::new(),
+        ..Hunted::default()
     }
 }
 
@@ -54,7 +56,7 @@ fn prey(expected: bool) -> HuntFinding {
         events: 3_210,
         reproduce: "shaketable replay out/case.toml".to_owned(),
         shrink: "shaketable shrink out/case.toml".to_owned(),
-        page: None,
+        ..HuntFinding::default()
     }
 }
 
@@ -67,10 +69,10 @@ fn a_hunt_tells_what_was_found_and_what_was_hunted_in_vain() {
     let found = Hunted { grounds: vec![ground(), doubtful], prey: vec![prey(true), prey(false), known], ..hunt() };
     insta::assert_snapshot!(hunted_text(&hunt(), Style::Plain));
     insta::assert_snapshot!(hunted_text(&found, Style::Plain));
-    insta::assert_snapshot!(format!("{:#}", hunted_json(&found)));
+    insta::assert_snapshot!(format!("{:#}", hunted_json(&found, found.exit())));
     let shown = HuntFinding { page: Some("out/case.html".to_owned()), ..prey(false) };
     let guided = HuntedScenario { states: vec![(1, 40), (2, 55), (900, 56)], ..ground() };
-    let document = Hunted { grounds: vec![guided, ground()], prey: vec![prey(true), shown], ..hunt() }.document();
+    let document = Hunted { grounds: vec![guided, ground()], prey: vec![prey(true), shown], ..hunt() }.document(None);
     insta::assert_snapshot!(document.markdown());
     let page = document.html(|page| Some(page.to_owned()));
     assert!(page.contains("<a href=\"out/case.html\">") && page.contains("<polyline "), "{page}");
@@ -120,7 +122,7 @@ fn a_passing_scenario_does_not_hide_one_whose_runs_were_all_excused() {
 #[test]
 fn the_last_line_of_the_short_report_agrees_with_the_exit_code() {
     let last_line = |hunted: Hunted| {
-        let text = closing::hunt_closing_text(&hunted, &HuntDetails::default(), &[], Style::Plain);
+        let text = closing::hunt_closing_text(&hunted, &[], Style::Plain);
         text.lines().last().unwrap().to_owned()
     };
     let missed = Canary { protocol: "raft".to_owned(), runs: 40, found: None };
@@ -133,9 +135,9 @@ fn the_last_line_of_the_short_report_agrees_with_the_exit_code() {
 #[test]
 fn a_race_has_its_schedule_in_place_of_a_fault() {
     let summary = "a row is lost\nboth were sent at once\nthe statuses are 201 and 500";
-    let details = FindingDetails { summary: Some(summary.to_owned()), ..FindingDetails::default() };
-    let race = HuntFinding { protocol: "program".to_owned(), signature: "race/state".to_owned(), ..prey(false) };
-    let text = finding::Synopsis::of_programs(&details).text(&race, Style::Plain);
+    let (protocol, signature) = ("program".to_owned(), "race/state".to_owned());
+    let race = HuntFinding { protocol, signature, summary: Some(summary.to_owned()), ..prey(false) };
+    let text = finding::Synopsis::of_programs(&race).text(&race, Style::Plain);
     let start = "\nFAILED  a row is lost\n  when       both were sent at once\n  statuses   201 and 500\n  reproduce";
     assert!(text.starts_with(start), "{text}");
 }

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{Traffic, write_payload};
-use crate::cause::Annotations;
 use crate::recording::{Reader, Recording};
 
 const MS: u64 = 1_000_000;
@@ -132,15 +131,14 @@ impl Script {
         self
     }
 
-    pub(crate) fn read_with(&self, mut reader: Reader) -> (Recording, Annotations) {
+    pub(crate) fn read_with(&self, mut reader: Reader) -> Recording {
         reader.line(&json!({ "trace": 1, "protocol": "program" })).unwrap();
         self.lines.iter().for_each(|line| reader.line(line).unwrap());
-        let annotations = reader.annotations();
-        (reader.finish().unwrap(), annotations)
+        reader.finish().unwrap()
     }
 
     fn traffic(&self) -> Traffic {
-        self.read_with(Reader::new()).1.traffic
+        self.read_with(Reader::new()).traffic
     }
 
     /// Each exchange as `request ⇒ response: outcome`.

@@ -54,8 +54,8 @@ fn no_part_of_a_credential_is_shown() {
                 let again = script.resend(&flight);
                 script.deliver(&again);
             }
-            let (recording, annotations) = script.read_with(Reader::new());
-            let all = format!("{:?} {:?}", recording.events, annotations.traffic());
+            let recording = script.read_with(Reader::new());
+            let all = format!("{:?} {:?}", recording.events, &recording.traffic);
             assert!(!all.contains('~') && !all.contains("dots"), "{label} at {split}: {all}");
             assert!(split > 1 || all.contains(label), "{label}: {all}");
         }

@@ -117,7 +117,7 @@ fn decoding_resumes_after_a_gap_in_the_trace() {
 fn labels_reach_all_views_and_outlast_the_details() {
     let mut script = Script::connected();
     script.client(command("BRPOP jobs 0")).server("*-1\r\n").connect(40_002).client(command("GET a"));
-    let (recording, annotations) = script.read_with(Reader::new());
+    let recording = script.read_with(Reader::new());
     let line = recording.line(&recording.events[5]);
     assert_eq!(describe_event(&line, Length::BRIEF), ["db receives from api: BRPOP jobs 0  [tcp 40000>7000]"]);
     assert!(describe_event(&line, Length::FULL)[0].ends_with("len 32] *3..$5..BRPOP..$4..jobs..$1..0.."));
@@ -125,10 +125,10 @@ fn labels_reach_all_views_and_outlast_the_details() {
     for text in [export::mermaid(&recording, &all), export::dot(&recording, &all), export::shiviz(&recording, &all)] {
         assert!(text.contains("BRPOP jobs 0"), "{text}");
     }
-    let (windowed, kept) = script.read_with(Reader::with_last_details(0));
-    assert_eq!((&*windowed.events[5].detail, kept.traffic()), ("", annotations.traffic()));
+    let windowed = script.read_with(Reader::with_last_details(0));
+    assert_eq!((&*windowed.events[5].detail, &windowed.traffic), ("", &recording.traffic));
 
-    let traffic = annotations.traffic();
+    let traffic = &recording.traffic;
     let text = "      5ms  api:40000 → db:7000  ok          3ms  BRPOP jobs 0 ⇒ nil\n     \
                 13ms  api:40002 → db:7000  pending          GET a\n2 requests, 1 without a response\n";
     assert_eq!(requests_text(traffic, &Selection::default(), Style::Plain), text);
@@ -145,6 +145,6 @@ fn a_failed_test_command_has_failed() {
     script.event(json!({ "kind": "ask", "client": "c2", "operation": "c2#1", "op": "run other 7" }));
     script.fail("c1").lines.last_mut().unwrap()["verdict"]["violation"] =
         json!({ "check": "command", "property": "during" });
-    let fates = script.read_with(Reader::new()).0.operations.into_iter().map(|it| (it.fate, it.to.is_some()));
+    let fates = script.read_with(Reader::new()).operations.into_iter().map(|it| (it.fate, it.to.is_some()));
     assert_eq!(fates.collect::<Vec<_>>(), [(Fate::Failed, true), (Fate::Unknown, false)]);
 }

@@ -7,8 +7,8 @@ use crate::cause::{Explanation, explain};
 use crate::recording::Reader;
 
 fn explained(script: &Script) -> Explanation {
-    let (recording, annotations) = script.read_with(Reader::new());
-    explain(&recording, &annotations).unwrap()
+    let recording = script.read_with(Reader::new());
+    explain(&recording).unwrap()
 }
 
 fn suspects(script: &Script) -> Vec<String> {

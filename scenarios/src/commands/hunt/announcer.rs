@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use shaketable_reports::{HuntDetails, Hunted, Synopsis, hunt_closing_text, new_finding_text, visible};
+use shaketable_reports::{Hunted, Synopsis, hunt_closing_text, new_finding_text, visible};
 use shaketable_sim::protocol::internal::TO_REVIEW;
 use shaketable_sim::rng::Seed;
 
 use super::Output;
-use super::results::{details, prey};
+use super::results::prey;
 use crate::cli::Format;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
@@ -51,8 +51,8 @@ impl<'a> Announcer<'a> {
     pub(super) fn on_finding(&mut self, find: &Find) {
         let Announcer { output, folder, strategy, .. } = *self;
         if output.details || output.format == Format::Json {
-            let (finding, details) = (prey(find, folder, strategy, None), details(find, folder, strategy, None));
-            tell(&format!("{}\n", new_finding_text(&finding, &details, stderr_style(output.look.color))));
+            let finding = prey(find, folder, strategy, None);
+            tell(&format!("{}\n", new_finding_text(&finding, stderr_style(output.look.color))));
         } else if is_of_programs(find) {
             self.print(find);
         } else {
@@ -91,7 +91,7 @@ impl<'a> Announcer<'a> {
     /// A hunt stores no description of a protocol's failure, because its run is cheap to repeat.
     fn synopsis(&self, find: &Find) -> Synopsis {
         if is_of_programs(find) {
-            return Synopsis::of_programs(&details(find, self.folder, self.strategy, None));
+            return Synopsis::of_programs(&prey(find, self.folder, self.strategy, None));
         }
         let (path, strategy) = match &find.kept.evidence {
             Evidence::Case(name) => (self.folder.join(name), Strategy::File),
@@ -107,12 +107,12 @@ impl<'a> Announcer<'a> {
             return Synopsis::of_verdict(&run.verdict, crate::search::necessary::suspects(&run).count());
         }
         let traced = record_for_page(Runner::UNLIMITED, subject, seed, tables).ok();
-        traced.and_then(|run| Synopsis::of_run(&run.recording, &run.annotations)).unwrap_or_default()
+        traced.and_then(|run| Synopsis::of_run(&run.recording)).unwrap_or_default()
     }
 
     /// Returns the rest of the short report: the other findings, the changes to the printed ones,
     /// and the closing lines.
-    pub(super) fn finish(mut self, state: &State, done: &Hunted, details: &HuntDetails) -> String {
+    pub(super) fn finish(mut self, state: &State, done: &Hunted) -> String {
         let (style, mut text, mut pages) = (stdout_style(self.output.look.color), String::new(), Vec::new());
         let findings = state.finds.iter().zip(&done.prey);
         for (find, finding) in findings.filter(|(_, finding)| !finding.expected || finding.signature == TO_REVIEW) {
@@ -134,7 +134,7 @@ impl<'a> Announcer<'a> {
         for old in &self.printed {
             text += &format!("\nUPDATE  {} no longer counts as a separate failure\n", case_name(old));
         }
-        text + &hunt_closing_text(done, details, &pages, style)
+        text + &hunt_closing_text(done, &pages, style)
     }
 
     /// Removes the earlier form of a finding. Several findings of programs can have the same key.

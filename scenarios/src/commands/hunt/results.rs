@@ -5,10 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use crate::sweep::shards::Shard;
-use shaketable_reports::{
-    Canary, FindingDetails, First, HuntDetails, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split,
-    command,
-};
+use shaketable_reports::{Canary, First, HuntFinding, Hunted, HuntedScenario, Nondeterminism, Notice, Side, command};
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::time::Span;
 
@@ -69,10 +66,7 @@ pub(super) fn grounds(
         let wavering = |wavering: &hunt::Nondeterminism| Nondeterminism {
             seeds: wavering.runs,
             first: wavering.first,
-            split: match wavering.split.clone() {
-                hunt::Split::Event(event, first, second) => Split::Event { event, first, second },
-                hunt::Split::Hidden(lines) => Split::Hidden { lines },
-            },
+            split: wavering.split.clone(),
             reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
         };
         let mut coverage = lane.judged_coverage(scenario);
@@ -97,6 +91,8 @@ pub(super) fn grounds(
             excess: lane.excess.clone(),
             inconclusive: notice(&lane.inconclusive),
             wavering: lane.wavering.as_ref().map(wavering),
+            crash_sites: lane.sites.summary(scenario),
+            patterns: lane.patterns.summary(scenario),
         }
     };
     scenarios.iter().zip(&state.lanes).zip(clocks).map(ground).collect()
@@ -121,7 +117,7 @@ fn run_time(scenario: &Scenario, clock: Clock, threads: Option<NonZeroUsize>) ->
 
 /// Adds the progress through the lists of all scenarios.
 pub(super) fn add_lists(
-    details: &mut HuntDetails,
+    hunted: &mut Hunted,
     scenarios: &[Scenario],
     state: &State,
     shard: Shard,
@@ -130,12 +126,12 @@ pub(super) fn add_lists(
     let mut time = Some(Duration::ZERO);
     for ((scenario, lane), clock) in scenarios.iter().zip(&state.lanes).zip(clocks) {
         let runs = lane.remaining_runs(shard);
-        details.lists.extend(lane.lists(scenario));
-        details.remaining_runs += runs;
+        hunted.lists.extend(lane.lists(scenario));
+        hunted.remaining_runs += runs;
         let own = || run_time(scenario, *clock, threads)?.checked_mul(runs.try_into().ok()?);
         time = time.and_then(|sum| sum.checked_add(own()?));
     }
-    details.remaining_time = time.map(span);
+    hunted.remaining_time = time.map(span);
 }
 
 /// Returns the canaries of the protocols that have been run.
@@ -170,19 +166,6 @@ fn command_for(name: &str, find: &hunt::Find, folder: &Path, strategy: Strategy)
     command(&format!("{name} {}{seed}", Selection::of(&file).arguments()))
 }
 
-pub(super) fn details(find: &hunt::Find, folder: &Path, strategy: Strategy, known: Option<&str>) -> FindingDetails {
-    let blame = command_for("blame", find, folder, strategy);
-    let (summary, faults) = (find.kept.summary.clone(), find.kept.faults.clone());
-    FindingDetails {
-        cause: find.cause.clone(),
-        summary,
-        faults,
-        trial: find.kept.trial.clone(),
-        blame,
-        known: known.map(str::to_owned),
-    }
-}
-
 pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<String>) -> HuntFinding {
     let command = |name: &str| command_for(name, find, folder, strategy);
     HuntFinding {
@@ -197,5 +180,11 @@ pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: O
         reproduce: command("replay"),
         shrink: command("shrink"),
         page,
+        cause: find.cause.clone(),
+        summary: find.kept.summary.clone(),
+        faults: find.kept.faults.clone(),
+        trial: find.kept.trial.clone(),
+        blame: command("blame"),
+        known: None,
     }
 }

@@ -4,11 +4,11 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
-use shaketable_reports::{Executions, Exit, HuntDetails, Hunted, counted, grouped, hunted_text_with};
+use shaketable_reports::{Executions, Exit, Hunted, counted, grouped, hunted_json, hunted_text};
 use shaketable_reports::{Style, outcomes_junit};
 
 use super::announcer::Announcer;
-use super::results::{add_lists, canaries, details, grounds, prey, span, write_pages};
+use super::results::{add_lists, canaries, grounds, prey, span, write_pages};
 use crate::cases::case_format;
 use crate::cli::{Format, Look, Search};
 use crate::execution::parallel::threads;
@@ -121,7 +121,7 @@ pub(super) fn run(
     };
     let mut hunt = Hunt::new(&scenarios, (&cases, &store), state, options, &mut watch);
     let kept = hunt.run(runner);
-    let Summary { state, clocks, branches, details: own_details, removal_time, troubles } = hunt.finish();
+    let Summary { state, clocks, branches, unreached, mechanisms, removal_time, troubles } = hunt.finish();
     heartbeat::set_deadline(None);
     heartbeat::set_status("writing the report");
     warn(&troubles);
@@ -146,34 +146,33 @@ pub(super) fn run(
         grounds: grounds(&scenarios, &state, store.part(), &clocks, &stopped_shards, timed_threads),
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
+        unreached,
+        mechanisms,
+        ..Hunted::default()
     };
     #[cfg(feature = "programs")]
     for (hunted, scenario) in done.grounds.iter_mut().zip(&scenarios) {
         super::results::check_images(hunted, scenario, store.base, &output.tables);
     }
-    let findings: Vec<_> =
-        state.finds.iter().map(|find| details(find, folder, strategy, limits.waivers.file_for(find, &state))).collect();
-    tell(&limits.waivers.near_misses(&state));
-    for (finding, details) in done.prey.iter_mut().zip(&findings) {
-        finding.expected |= details.known.is_some();
+    add_lists(&mut done, &scenarios, &state, store.part(), (&clocks, timed_threads));
+    for (finding, find) in done.prey.iter_mut().zip(&state.finds) {
+        finding.known = limits.waivers.file_for(find, &state).map(str::to_owned);
+        finding.expected |= finding.known.is_some();
     }
-    let document = || done.document_with(&findings, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
+    tell(&limits.waivers.near_misses(&state));
+    let document = || done.document(Some(&collector.hunt(&done, &state, &scenarios, &branches)));
     let written = output.report.write(document);
-    let executions = Executions {
+    done.executions = has_programs.then(|| Executions {
         by_purpose: executions.since_then(),
         removal_runs: state.removal_runs,
         removal_time: span(removal_time),
-    };
+    });
     let exit = conclude(done.exit()).or(if kept.is_ok() && written { Exit::Pass } else { Exit::Usage });
-    let mut details =
-        HuntDetails { findings, executions: has_programs.then_some(executions), exit: Some(exit), ..own_details };
-    add_lists(&mut details, &scenarios, &state, store.part(), (&clocks, timed_threads));
-    let exit = output.junit.write(exit, &|| junit(&done, &details, exit));
-    details.exit = Some(exit);
+    let exit = output.junit.write(exit, &|| junit(&done, exit));
     print(&match output.format {
-        Format::Human if output.details => hunted_text_with(&done, &details, stdout_style(look.color)),
-        Format::Human => announcer.finish(&state, &done, &details),
-        Format::Json => format!("{:#}\n", done.json_with(&details)),
+        Format::Human if output.details => hunted_text(&done, stdout_style(look.color)),
+        Format::Human => announcer.finish(&state, &done),
+        Format::Json => format!("{:#}\n", hunted_json(&done, exit)),
     })?;
     // Print the findings first: they matter more than the state to resume from.
     if let Err(error) = kept {
@@ -209,9 +208,9 @@ fn progress_line(scenarios: &[Scenario], state: &State, before: u64, elapsed: Du
 }
 
 /// Returns a test for the whole hunt, with its report, and one for each unexpected violation.
-fn junit(done: &Hunted, details: &HuntDetails, exit: Exit) -> String {
+fn junit(done: &Hunted, exit: Exit) -> String {
     let names: Vec<&str> = done.grounds.iter().map(|scenario| scenario.name.as_str()).collect();
-    let report = hunted_text_with(done, details, Style::Plain);
+    let report = hunted_text(done, Style::Plain);
     let conclusion = report.lines().last().unwrap_or_default();
     let mut tests = vec![(names.join(", "), exit, format!("{conclusion}\n\n{report}"))];
     for finding in done.prey.iter().filter(|finding| !finding.expected) {

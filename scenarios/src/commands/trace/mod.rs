@@ -206,7 +206,7 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
     let keep = if args.format == Shape::Page || args.requests { Keep::ForPage } else { Keep::All };
     let found = source
         .and_then(|source| source.record(keep, tables))
-        .and_then(|run| Ok((filter(&run.recording, args)?, selection(run.annotations.traffic(), args)?, run)));
+        .and_then(|run| Ok((filter(&run.recording, args)?, selection(&run.recording.traffic, args)?, run)));
     let (filter, selection, run) = match found {
         Ok(found) => found,
         Err(wrong) => {
@@ -217,8 +217,8 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
     // Files have no colours.
     let style = if args.out.is_some() { Style::Plain } else { stdout_style(look.color) };
     let text = match (args.requests, args.format) {
-        (true, Shape::Json) => requests_json(run.annotations.traffic(), &selection),
-        (true, _) => requests_text(run.annotations.traffic(), &selection, style),
+        (true, Shape::Json) => requests_json(&run.recording.traffic, &selection),
+        (true, _) => requests_text(&run.recording.traffic, &selection, style),
         (false, _) => {
             let (places, warning) = within_limit(&run, select(&run, &filter, &selection, args), args);
             if let Some(warning) = warning.filter(|_| !look.quiet) {
@@ -243,10 +243,10 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
 fn select(run: &TracedRun, filter: &Filter, selection: &Selection, args: &Trace) -> Vec<Place> {
     // A diagram of all events would be unreadable.
     let is_slice = args.format.is_picture() && args.filter.is_everything();
-    let telling = if is_slice { run.recording.telling_with(&run.annotations) } else { Vec::new() };
+    let telling = if is_slice { run.recording.telling() } else { Vec::new() };
     let mut places = if telling.is_empty() { run.recording.select(filter) } else { telling };
     if !selection.connections.is_empty() {
-        let events = run.annotations.traffic().events_of(&selection.connections);
+        let events = run.recording.traffic.events_of(&selection.connections);
         places.retain(|place| events.binary_search(place).is_ok());
     }
     places
@@ -322,7 +322,7 @@ fn within_limit(run: &TracedRun, places: Vec<Place>, args: &Trace) -> (Vec<Place
     if !args.filter.is_everything() {
         return (places, Some(format!("warning: {reason}: the {all} selected events are too many\n{help}\n")));
     }
-    let places = limit.fit_with(recording, &run.annotations, &places);
+    let places = limit.fit(recording, &places);
     let (count, last) = (grouped(places.len() as u64), places.last().map(|place| recording.event(*place).at));
     let kept = format!("wrote {count} of {all} events, up to {}", last.unwrap_or_default());
     (places, Some(format!("warning: {reason}: {kept}\n{help}; `--from 0s` writes all events\n")))
@@ -334,7 +334,7 @@ fn shown(run: &TracedRun, places: &[Place], args: &Trace, style: Style) -> Strin
     match args.format {
         Shape::Page => run.page(),
         Shape::Lanes if args.filter.is_everything() && recording.violation().is_some() => {
-            causal_slice(recording, &run.annotations, columns(args.width), style)
+            causal_slice(recording, columns(args.width), style)
         }
         Shape::Lanes => spacetime(recording, places, columns(args.width), style),
         Shape::Json => places.iter().map(|place| format!("{}\n", recording.line(recording.event(*place)))).collect(),

@@ -177,7 +177,7 @@ mod tests {
             let (_, text) = text.split_once(": a result of").unwrap_or_else(|| panic!("{name} is no result"));
             text.split_whitespace().collect::<Vec<_>>().join(" ")
         };
-        let good_or_bad = [Passed, Caught, Violated, GotAway, RightViolated];
+        let good_or_bad = [Passed, Caught, Violated, Missed, ReferenceViolated];
         for outcome in
             good_or_bad.into_iter().chain([Inconclusive, NothingTested, Outcome::Nondeterministic, Unfinished])
         {

@@ -131,7 +131,7 @@ impl<'a> Hunt<'a> {
             match &mut lane.wavering {
                 Some(wavering) => wavering.runs += 1,
                 None => {
-                    let split = one.subject().split(run.seed).into();
+                    let split = one.subject().split(run.seed);
                     lane.wavering = Some(Nondeterminism { runs: 1, first: seed, split });
                 }
             }

@@ -63,7 +63,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use shaketable_reports::HuntDetails;
+use shaketable_reports::{MechanismTotals, Unreached};
 
 use crate::execution::audit::Audit;
 use crate::execution::parallel::WorkItem;
@@ -88,7 +88,7 @@ pub(crate) use build::Build;
 pub(crate) use examples::Branches;
 pub(crate) use merge::{Merged, shard_folder};
 pub(crate) use recall::{check_readable, lost_failure, recall};
-pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, Split, State, takes_canaries};
+pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, State, takes_canaries};
 pub(crate) use store::{Earlier, Identity, Store};
 pub(crate) use waivers::Waivers;
 
@@ -155,8 +155,8 @@ pub(crate) struct Summary {
     pub(crate) state: State,
     pub(crate) clocks: Vec<Clock>,
     pub(crate) branches: Vec<Branches>,
-    /// Without those of the findings and the executions.
-    pub(crate) details: HuntDetails,
+    pub(crate) unreached: Vec<Unreached>,
+    pub(crate) mechanisms: Vec<(&'static str, MechanismTotals)>,
     pub(crate) removal_time: Duration,
     /// Messages about what could not be saved.
     pub(crate) troubles: Vec<String>,
@@ -217,23 +217,10 @@ impl<'a> Hunt<'a> {
             self.count(&one, finished);
         }
         let branches = self.branches();
-        let Hunt { scenarios, sources, state, clocks, yields, removals, troubles, .. } = self;
-        let details = HuntDetails {
-            crash_sites: scenarios
-                .iter()
-                .zip(&state.lanes)
-                .map(|(scenario, lane)| lane.sites.summary(scenario))
-                .collect(),
-            patterns: scenarios
-                .iter()
-                .zip(&state.lanes)
-                .map(|(scenario, lane)| lane.patterns.summary(scenario))
-                .collect(),
-            unreached: sources.iter().zip(&state.lanes).filter_map(|(sources, lane)| sources.unreached(lane)).collect(),
-            mechanisms: yields.0,
-            ..HuntDetails::default()
-        };
-        Summary { state, clocks, branches, details, removal_time: removals.elapsed, troubles }
+        let Hunt { sources, state, clocks, yields, removals, troubles, .. } = self;
+        let unreached =
+            sources.iter().zip(&state.lanes).filter_map(|(sources, lane)| sources.unreached(lane)).collect();
+        Summary { state, clocks, branches, unreached, mechanisms: yields.0, removal_time: removals.elapsed, troubles }
     }
 
     /// Hunts until the budget is spent, the audit has failed or no run is left.

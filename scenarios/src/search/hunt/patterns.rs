@@ -211,7 +211,7 @@ impl PatternList {
         self.trials.all().first().map(|(trial, _)| trial.longest_outage)
     }
 
-    pub(super) fn summary(&self, scenario: &Scenario) -> Vec<PatternResult> {
+    pub(crate) fn summary(&self, scenario: &Scenario) -> Vec<PatternResult> {
         let convert = |(index, (trial, result)): (usize, &(PatternTrial, State))| PatternResult {
             name: trial.pattern.clone(),
             target: scenario.protocol.node_names.apply(&trial.target),

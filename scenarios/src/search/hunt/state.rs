@@ -4,8 +4,7 @@
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports as reports;
-use shaketable_reports::Excess;
+use shaketable_reports::{Excess, NeededFaults, Split};
 use shaketable_sim::run::Coverage;
 use shaketable_verdicts::classes::{Classes, Needs, Tally};
 
@@ -104,7 +103,7 @@ pub(crate) struct Lane {
     #[serde(default, skip_serializing_if = "SitePass::is_empty")]
     pub(crate) sites: SitePass,
     #[serde(default, skip_serializing_if = "PatternList::is_empty")]
-    pub(super) patterns: PatternList,
+    pub(crate) patterns: PatternList,
     #[serde(default, skip_serializing_if = "RequestList::is_empty")]
     pub(crate) requests: RequestList,
     #[serde(default, skip_serializing_if = "RaceList::is_empty")]
@@ -182,15 +181,6 @@ pub(crate) struct Nondeterminism {
     pub(crate) split: Split,
 }
 
-/// Where two runs with one seed diverge.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) enum Split {
-    /// At this event, with these lines of their traces.
-    Event(u64, Option<String>, Option<String>),
-    /// Nowhere: two further runs were equal, with this many lines of trace.
-    Hidden(u64),
-}
-
 /// All violations of one protocol with one signature and one cause. Those of programs must also
 /// need the same classes of fault.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -237,7 +227,7 @@ pub(crate) struct Kept {
     pub(crate) evidence: Evidence,
     /// Its faults, if it is a run of programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) faults: Option<reports::NeededFaults>,
+    pub(crate) faults: Option<NeededFaults>,
     /// The first line and the lead of its violation, if it is a run of programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) summary: Option<String>,
@@ -267,15 +257,6 @@ pub(crate) struct Canary {
     pub(crate) runs: u64,
     /// The first bug that was found, with its signature.
     pub(crate) found: Option<(String, String)>,
-}
-
-impl From<reports::Split> for Split {
-    fn from(split: reports::Split) -> Split {
-        match split {
-            reports::Split::Event { event, first, second } => Split::Event(event, first, second),
-            reports::Split::Hidden { lines } => Split::Hidden(lines),
-        }
-    }
 }
 
 impl Find {

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::Expects;
+use shaketable_reports::SplitPoint;
 use shaketable_sim::run::{Run, Verdict};
 
 use super::state::Kept;
@@ -214,7 +215,11 @@ fn what_cannot_be_judged_is_neither_found_nor_passed() {
     let lane = hunt_in(&Folder::new("hunt-waver").0, &wavering, 100, 2).lanes.remove(0);
     let known = lane.wavering.unwrap();
     assert_eq!((known.runs, known.first, lane.finding, lane.completed), (1, 64, 1, 10 * (100 - 2)));
-    assert!(matches!(known.split, Split::Event(11, Some(_), Some(_))), "{:?}", known.split);
+    assert!(
+        matches!(known.split.point, SplitPoint::Event { event: 11, first: Some(_), second: Some(_) }),
+        "{:?}",
+        known.split
+    );
 }
 
 #[test]

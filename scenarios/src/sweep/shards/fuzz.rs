@@ -46,7 +46,7 @@ fn read_and_merge(text: &str) {
             met.for_each(|met| met.cheapest.again = Reproduction::Command(String::new()));
             assert!(count.get() <= 3 && parts.len() == sheet.parts.len());
             let mut cases = Cases::for_later(Path::new("nowhere"), render, tables());
-            assert!(reports::json(&summary(parts, &mut cases)).is_object());
+            assert!(reports::Checklist::default().json(&summary(parts, &mut cases)).is_object());
         }
         Err(refusal) => assert!(refusal.text.starts_with("error: ") && refusal.text.len() < 2_000 + 4 * text.len()),
     }

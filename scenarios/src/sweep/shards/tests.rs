@@ -6,7 +6,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
-use shaketable_reports::{Exit, Outcome, Summary, json};
+use shaketable_reports::{Checklist, Exit, Outcome, Summary};
 use shaketable_sim::digest::digest_of;
 
 use super::*;
@@ -52,7 +52,7 @@ pub(super) fn scenarios() -> Vec<Scenario> {
 type Whole = (Vec<String>, BTreeMap<String, String>);
 
 fn outcome(folder: &Folder, summary: &Summary) -> Whole {
-    let text = format!("{:#}", json(summary)).replace(&folder.0.display().to_string(), "out");
+    let text = format!("{:#}", Checklist::default().json(summary)).replace(&folder.0.display().to_string(), "out");
     let read = |name: String| (name.clone(), fs::read_to_string(folder.0.join(name)).unwrap());
     (text.lines().map(str::to_owned).collect(), folder.files().into_iter().map(read).collect())
 }

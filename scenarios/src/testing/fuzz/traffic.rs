@@ -102,7 +102,6 @@ fn conversations_sampled() {
             reader.line(&event).expect("an event");
         }
         reader.line(&json!({ "verdict": { "violation": { "check": "log", "property": "x" } } })).expect("a footer");
-        let annotations = reader.annotations();
         let recording = reader.finish().expect("a header");
         let is_harmless = |text: &str| !text.contains(|letter: char| letter.is_control() || letter == '\u{202e}');
         for event in &recording.events {
@@ -111,13 +110,13 @@ fn conversations_sampled() {
             assert!(is_harmless(says) && says.chars().count() <= 2 * MAX_TEXT, "{says:?}");
             assert!(line["body"]["dots"].is_null(), "{line}");
         }
-        let listing = requests_json(annotations.traffic(), &Selection::default());
+        let listing = requests_json(&recording.traffic, &Selection::default());
         assert!(listing.lines().count() <= input.len());
         for request in listing.lines().map(|line| line.parse::<Value>().expect("JSON")) {
             for text in ["request", "response"].into_iter().filter_map(|part| request[part]["text"].as_str()) {
                 assert!(is_harmless(text) && text.chars().count() <= MAX_TEXT, "{text:?}");
             }
         }
-        assert!(causal_slice(&recording, &annotations, 100, Style::Plain).lines().all(is_harmless));
+        assert!(causal_slice(&recording, 100, Style::Plain).lines().all(is_harmless));
     });
 }

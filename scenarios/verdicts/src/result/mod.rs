@@ -4,12 +4,14 @@
 //! not know the command, so the same runs have the same result in all of them.
 
 mod case;
+mod exit;
 #[cfg(test)]
 mod tests;
 
 use serde::{Deserialize, Serialize};
 
 pub use case::{CaseReplay, Comparison};
+pub use exit::Exit;
 
 /// The verdict of one run, without its details.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -100,6 +102,41 @@ pub enum Outcome {
     Nondeterministic,
     /// The work was stopped.
     Unfinished,
+}
+
+impl Outcome {
+    /// Name in results: `got-away`.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Outcome::Passed => "passed",
+            Outcome::Caught => "caught",
+            Outcome::Violated => "violated",
+            Outcome::Missed => "got-away",
+            Outcome::ReferenceViolated => "right-protocol-violated",
+            Outcome::Inconclusive => "inconclusive",
+            Outcome::NothingTested => "nothing-tested",
+            Outcome::AssumptionExceeded => "assumption-exceeded",
+            Outcome::Nondeterministic => "nondeterministic",
+            Outcome::Unfinished => "unfinished",
+        }
+    }
+
+    /// Exit status of the program if this is the only outcome.
+    pub const fn exit(self) -> Exit {
+        match self {
+            Outcome::Passed | Outcome::Caught => Exit::Pass,
+            Outcome::Violated | Outcome::Missed | Outcome::ReferenceViolated => Exit::Violation,
+            Outcome::Inconclusive => Exit::Inconclusive,
+            Outcome::NothingTested | Outcome::AssumptionExceeded => Exit::NothingTested,
+            Outcome::Nondeterministic => Exit::Nondeterministic,
+            Outcome::Unfinished => Exit::Interrupted,
+        }
+    }
+
+    /// Whether the outcome is as expected.
+    pub fn is_good(self) -> bool {
+        self.exit() == Exit::Pass
+    }
 }
 
 /// Returns the result of a scenario or a saved case. The first rule that applies decides.

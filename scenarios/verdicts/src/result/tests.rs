@@ -96,3 +96,17 @@ fn a_case_is_good_only_if_a_faithful_replay_does_what_it_expects() {
         assert_eq!(judge(replay.into()) <= Outcome::Caught, is_good, "{replay:?}");
     }
 }
+
+#[test]
+fn results_keep_their_names_and_exit_codes() {
+    for (outcome, name, code) in [
+        (Outcome::Passed, "passed", 0),
+        (Outcome::Caught, "caught", 0),
+        (Outcome::Missed, "got-away", 1),
+        (Outcome::ReferenceViolated, "right-protocol-violated", 1),
+        (Outcome::AssumptionExceeded, "assumption-exceeded", 4),
+        (Outcome::Unfinished, "unfinished", 130),
+    ] {
+        assert_eq!((outcome.name(), outcome.exit().code(), outcome.is_good()), (name, code, code == 0));
+    }
+}

@@ -282,7 +282,7 @@ impl SitePass {
     }
 
     /// Returns each site with its result; `None` if there is no pass.
-    pub(super) fn summary(&self, scenario: &Scenario) -> Option<CrashSiteResults> {
+    pub(crate) fn summary(&self, scenario: &Scenario) -> Option<CrashSiteResults> {
         (!self.is_empty()).then(|| CrashSiteResults {
             sites: self.results(scenario).map(|(name, result)| (name, trial_result::name(result))).collect(),
             omitted: self.omitted,

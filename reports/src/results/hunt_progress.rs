@@ -1,39 +1,13 @@
-//! The results of a hunt that its released types have no fields for.
+//! What a hunt has tried so far, and at which cost.
 
 use serde_json::{Value, json};
 use shaketable_sim::time::Span;
 
-use super::exit::Exit;
-use super::needed_faults::NeededFaults;
+use super::hunt::Hunted;
 use crate::text::grouped;
 
-/// The complement of a [`Hunted`](super::hunt::Hunted).
-#[derive(Default)]
-pub struct HuntDetails {
-    /// One entry for each finding, in their order.
-    pub findings: Vec<FindingDetails>,
-    /// One entry for each scenario, in their order. `None` if it has no pass over crash sites.
-    pub crash_sites: Vec<Option<CrashSiteResults>>,
-    /// One entry for each scenario, in their order. It is empty if the scenario has no list.
-    pub patterns: Vec<Vec<PatternResult>>,
-    /// One entry for each scenario whose runs the `auto` strategy generates.
-    pub unreached: Vec<Unreached>,
-    /// The totals of `all` generated runs, and of those that use each mechanism.
-    pub mechanisms: Vec<(&'static str, MechanismTotals)>,
-    /// `None` unless a scenario runs programs.
-    pub executions: Option<Executions>,
-    /// The exit status of the process, if that is not just the result of the hunt.
-    pub exit: Option<Exit>,
-    /// The lists of all scenarios.
-    pub lists: Vec<ListProgress>,
-    /// About how many runs would finish those lists.
-    pub remaining_runs: u64,
-    /// The wall time of those runs, if it is known.
-    pub remaining_time: Option<Span>,
-}
-
 /// How far a hunt has got through one list of faults.
-#[derive(Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ListProgress {
     /// A noun in the plural, such as `lost responses`.
     pub name: &'static str,
@@ -60,24 +34,8 @@ pub struct ListProgress {
     pub suspects: Vec<String>,
 }
 
-/// What a hunt knows about a finding, besides the fields of its released type.
-#[derive(Clone, Default)]
-pub struct FindingDetails {
-    /// The text that distinguishes it from other findings with its signature, if any.
-    pub cause: String,
-    /// The first line of the violation, if programs have failed.
-    pub summary: Option<String>,
-    /// `None` unless programs have failed.
-    pub faults: Option<NeededFaults>,
-    /// The patterns or the crash site of the run that its case derives from, if it had any.
-    pub trial: Option<String>,
-    /// The command that removes the unneeded faults.
-    pub blame: String,
-    /// The case or the report because of which `test --known` expects it.
-    pub known: Option<String>,
-}
-
 /// The progress of the pass over the crash sites of a scenario.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CrashSiteResults {
     /// The name and the result of each site.
     pub sites: Vec<(String, &'static str)>,
@@ -90,6 +48,7 @@ pub struct CrashSiteResults {
 }
 
 /// One pattern of faults on one target.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PatternResult {
     /// The name of the pattern.
     pub name: String,
@@ -102,6 +61,7 @@ pub struct PatternResult {
 }
 
 /// What the runs of one scenario never exercised.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unreached {
     /// The scenario's file.
     pub scenario: String,
@@ -114,7 +74,7 @@ pub struct Unreached {
 }
 
 /// The cost and the failures of some generated runs, since this start of a hunt.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct MechanismTotals {
     /// The number of runs.
     pub runs: u64,
@@ -125,6 +85,7 @@ pub struct MechanismTotals {
 }
 
 /// The executions of programs, since this start of a hunt.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Executions {
     /// Their number and their estimated cost for each purpose.
     pub by_purpose: Vec<(&'static str, u64, u64)>,
@@ -134,7 +95,7 @@ pub struct Executions {
     pub removal_time: Span,
 }
 
-impl HuntDetails {
+impl Hunted {
     /// Returns the end of a hunt's last line, which qualifies its result.
     pub(crate) fn caveats(&self) -> String {
         let suites = || self.lists.iter().filter(|list| list.survived.is_some());

@@ -1,26 +1,26 @@
 //! The exit status that every command reports.
 
-/// Exit status of the program.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// Exit status of the program. Of several, the greatest takes precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Exit {
     /// Everything is as expected.
     Pass,
-    /// A violation that should not occur did, or one that should occur did not.
-    Violation,
-    /// The command line or a scenario is invalid.
-    Usage,
-    /// A budget ran out.
-    Inconclusive,
     /// Nothing was tested.
     NothingTested,
+    /// A budget ran out.
+    Inconclusive,
+    /// A violation that should not occur did, or one that should occur did not.
+    Violation,
     /// The same seed gave two different runs.
     Nondeterministic,
-    /// An error in the program itself.
-    Internal,
     /// The budget ran out before the work was done. The same command continues it.
     Stopped,
     /// The user interrupted it.
     Interrupted,
+    /// An error in the program itself.
+    Internal,
+    /// The command line or a scenario is invalid.
+    Usage,
 }
 
 impl Exit {
@@ -39,24 +39,9 @@ impl Exit {
         }
     }
 
-    /// Precedence when several apply: the highest wins.
-    pub(crate) const fn weight(self) -> u8 {
-        match self {
-            Exit::Pass => 0,
-            Exit::NothingTested => 1,
-            Exit::Inconclusive => 2,
-            Exit::Violation => 3,
-            Exit::Nondeterministic => 4,
-            Exit::Stopped => 5,
-            Exit::Interrupted => 6,
-            Exit::Internal => 7,
-            Exit::Usage => 8,
-        }
-    }
-
     /// The one with the higher precedence.
     pub fn or(self, other: Exit) -> Exit {
-        if other.weight() > self.weight() { other } else { self }
+        self.max(other)
     }
 }
 

@@ -1,0 +1,3 @@
+//! Converts the data that earlier releases have stored. No other module of this crate knows it.
+
+pub(crate) mod split;
