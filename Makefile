@@ -25,7 +25,7 @@ acceptance: ## Run the second tier of tests with the release build. Example: ONL
 	cargo test --release --workspace --test 'acceptance*' --no-fail-fast -- --include-ignored $(ONLY)
 
 doc: ## Build the API documentation, with private items and the protocols' overviews.
-	RUSTDOCFLAGS="-D warnings --cfg internal_docs" cargo doc --workspace --no-deps --document-private-items --quiet
+	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --quiet
 
 api: ## Build and test the examples and the template of the last release, unchanged.
 	.ci/api

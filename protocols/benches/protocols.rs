@@ -3,12 +3,13 @@
 use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use shaketable_protocols::{CATALOGUE, Protocol};
+use shaketable_protocols::all;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::spec::any::Any;
 use shaketable_sim::workload::WORKLOADS;
 
 mod plans;
@@ -16,7 +17,7 @@ mod plans;
 mod troubled;
 
 /// Four clients, crashes, and a leader that is cut off, for 30 simulated seconds.
-fn plan(protocol: &Protocol, nodes: usize) -> Plan {
+fn plan(protocol: &ProtocolType, nodes: usize) -> Plan {
     let workload = match protocol.name {
         "synod" => "consensus",
         "ring" => "register",
@@ -39,8 +40,8 @@ fn plan(protocol: &Protocol, nodes: usize) -> Plan {
     plan
 }
 
-fn run(protocol: &Protocol, plan: &Plan, seed: u64) -> Run<Any> {
-    let run = (protocol.run)(plan, &Args::defaults(protocol.params), None, Seed(seed), None);
+fn run(protocol: &ProtocolType, plan: &Plan, seed: u64) -> Run<AnyService> {
+    let run = protocol.run_plan(plan, &Args::defaults(protocol.params), None, Seed(seed));
     assert_eq!(run.verdict, Verdict::Pass, "a benchmark must measure a run that works: {}", protocol.name);
     run
 }
@@ -49,7 +50,7 @@ fn seeds(criterion: &mut Criterion) {
     const SEEDS: u64 = 5;
     let mut group = criterion.benchmark_group("30 simulated seconds with faults, seeds");
     group.throughput(Throughput::Elements(SEEDS)).sample_size(10);
-    for protocol in CATALOGUE {
+    for protocol in all().iter().filter(|protocol| protocol.workloads.is_empty()) {
         let plan = plan(protocol, 5);
         group.bench_function(BenchmarkId::from_parameter(protocol.name), |bencher| {
             bencher.iter(|| (1..=SEEDS).fold(0, |sum, seed| sum ^ run(protocol, &plan, black_box(seed)).digest));
@@ -63,7 +64,7 @@ fn seeds(criterion: &mut Criterion) {
 fn nodes(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("events of large clusters");
     group.sample_size(10);
-    for protocol in CATALOGUE.iter().filter(|protocol| ["raft", "paxos"].contains(&protocol.name)) {
+    for protocol in all().iter().filter(|protocol| ["raft", "paxos"].contains(&protocol.name)) {
         for nodes in [5, 25, 50, 100, 200] {
             let plan = plan(protocol, nodes);
             group.throughput(Throughput::Elements(run(protocol, &plan, 1).coverage.events));

@@ -1,13 +1,13 @@
 //! Dynamo in the simulated world: it keeps its guarantees under its fault model, with any quorums,
 //! placement and versions.
 
-use shaketable_protocols::dynamo::DYNAMO;
+use shaketable_protocols::dynamo;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{Heal, Plan};
+use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Coverage, Run, Verdict};
-use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
 
@@ -56,7 +56,7 @@ fn swarm(seed: u64) -> (Plan, Args) {
     ];
     plan.faults.extend(faults.into_iter().filter(|_| rng.below(2) == 0));
     let replicas = rng.between(1, nodes.min(5));
-    let mut args = Args::defaults(DYNAMO.params);
+    let mut args = Args::defaults(dynamo::descriptor().params);
     if rng.below(2) == 0 {
         plan.faults.push(fault("reconfigure", &[("node", "random"), ("members", "some")]));
         plan.faults.push(fault("reconfigure", &[("node", "some"), ("members", "all")]));
@@ -82,10 +82,9 @@ fn swarm(seed: u64) -> (Plan, Args) {
     (plan, args)
 }
 
-fn run(plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<Any> {
-    assert_eq!((DYNAMO.check)(args, plan), vec![]);
-    let bug = bug.map(|name| DYNAMO.bugs.iter().find(|bug| bug.name == name).expect("a bug of that name"));
-    (DYNAMO.run)(plan, args, bug, Seed(seed), None)
+fn run(plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<AnyService> {
+    assert_eq!((dynamo::descriptor().check)(args, plan), vec![]);
+    dynamo::descriptor().run_plan(plan, args, bug, Seed(seed))
 }
 
 #[test]
@@ -111,22 +110,32 @@ fn the_store_keeps_its_promises_under_what_it_claims_to_bear_sampled() {
         assert!(count >= least, "figure {place}: {count} of at least {least} in {:?}", reached.named());
     }
     let milestones = &reached.milestones;
-    assert!(DYNAMO.milestones.iter().all(|it| milestones.get(it.name) >= Some(&(100 / divisor))), "{milestones:?}");
+    assert!(
+        dynamo::descriptor().milestones.iter().all(|it| milestones.get(it.name) >= Some(&(100 / divisor))),
+        "{milestones:?}"
+    );
 }
 
 #[test]
 fn every_planted_bug_runs() {
     let mut plan = plan(3, "register", &[]);
     plan.faults = vec![fault("crash", &[("node", "random")])];
-    for bug in DYNAMO.bugs {
-        assert!(run(&plan, &Args::defaults(DYNAMO.params), Some(bug.name), 1).coverage.events > 0, "{}", bug.name);
+    for bug in dynamo::descriptor().bugs {
+        assert!(
+            run(&plan, &Args::defaults(dynamo::descriptor().params), Some(bug.name), 1).coverage.events > 0,
+            "{}",
+            bug.name
+        );
     }
 }
 
 #[test]
 fn what_needs_consensus_is_refused_by_name() {
     let refused = |plan: &Plan| -> Vec<&str> {
-        (DYNAMO.check)(&Args::defaults(DYNAMO.params), plan).iter().map(|(name, _)| *name).collect()
+        (dynamo::descriptor().check)(&Args::defaults(dynamo::descriptor().params), plan)
+            .iter()
+            .map(|(name, _)| *name)
+            .collect()
     };
     assert_eq!(refused(&plan(3, "kv", &[("cas", 0)])), Vec::<&str>::new());
     for workload in ["kv", "counter", "list"] {

@@ -1,15 +1,14 @@
 //! The isolation of transactions on live runs: the check agrees with the linearizability check,
 //! which searches, and weaker levels allow more.
 
-#[allow(dead_code)] // Other tests use the rest.
-use shaketable_protocols::Protocol;
-use shaketable_protocols::paxos::PAXOS;
-use shaketable_protocols::raft::RAFT;
+use shaketable_protocols::paxos;
+use shaketable_protocols::raft;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, judge};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{ISOLATION, Plan};
+use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::spec::any::Any;
 
 use crate::common::{args, every, plan, run, target};
 use crate::scale::scaled;
@@ -25,7 +24,7 @@ fn cut_off() -> Plan {
 }
 
 /// Runs a protocol whose leaders do not step down by themselves.
-fn lasting_leader(protocol: &Protocol, plan: &Plan, bug: Option<&str>, seed: u64) -> Run<Any> {
+fn lasting_leader(protocol: &ProtocolType, plan: &Plan, bug: Option<&str>, seed: u64) -> Run<AnyService> {
     let elections = [("elections", Value::Choice("plain"))];
     run(protocol, plan, &args(protocol, if protocol.name == "raft" { &elections } else { &[] }), bug, seed)
 }
@@ -34,7 +33,9 @@ fn lasting_leader(protocol: &Protocol, plan: &Plan, bug: Option<&str>, seed: u64
 fn isolation_is_judged_as_a_search_for_an_order_of_all_transactions_judges_it_sampled() {
     let plan = cut_off();
     let mut violated = 0;
-    for (protocol, bug) in [(&RAFT, None), (&PAXOS, None), (&RAFT, Some("local-reads"))] {
+    for (protocol, bug) in
+        [(&raft::descriptor(), None), (&paxos::descriptor(), None), (&raft::descriptor(), Some("local-reads"))]
+    {
         for seed in 0..scaled(20, 80) {
             let run = lasting_leader(protocol, &plan, bug, seed);
             let searched = judge(&run.history, Budget { states: 10_000_000, bytes: 1 << 30 });
@@ -54,12 +55,16 @@ fn isolation_is_judged_as_a_search_for_an_order_of_all_transactions_judges_it_sa
 fn a_stale_read_violates_real_time_and_no_level_without_it() {
     let mut plan = cut_off();
     let caught = (0..80).filter(|&seed| {
-        matches!(lasting_leader(&RAFT, &plan, Some("local-reads"), seed).verdict, Verdict::Violation(_))
+        matches!(lasting_leader(&raft::descriptor(), &plan, Some("local-reads"), seed).verdict, Verdict::Violation(_))
     });
     let caught: Vec<u64> = caught.collect();
     assert!(!caught.is_empty());
     plan.clients.mix.set(ISOLATION, Value::Choice("serializable"));
     for seed in caught {
-        assert_eq!(lasting_leader(&RAFT, &plan, Some("local-reads"), seed).verdict, Verdict::Pass, "seed {seed}");
+        assert_eq!(
+            lasting_leader(&raft::descriptor(), &plan, Some("local-reads"), seed).verdict,
+            Verdict::Pass,
+            "seed {seed}"
+        );
     }
 }

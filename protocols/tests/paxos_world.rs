@@ -1,7 +1,7 @@
 //! Paxos in the simulated world: the correct protocol survives its fault model, and planted bugs
 //! are caught.
 
-use shaketable_protocols::paxos::PAXOS;
+use shaketable_protocols::paxos;
 use shaketable_protocols::paxos::config::Config;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
@@ -54,7 +54,7 @@ fn swarm(seed: u64) -> (Plan, Args) {
         // meet these.
         ("phase2-quorum", Value::Count(rng.between(1, nodes / 2 + 1))),
     ];
-    let mut args = args(&PAXOS, &changes);
+    let mut args = args(&paxos::descriptor(), &changes);
     if rng.below(2) == 0 {
         args.set("snapshot-every", Value::Count(*rng.pick(&[1, 3, 20, 100]).expect("not empty")));
     }
@@ -71,7 +71,7 @@ fn swarm(seed: u64) -> (Plan, Args) {
 #[test]
 fn paxos_survives_what_it_claims_to_bear_sampled() {
     let divisor = scaled(4, 1);
-    let reached = survives(&PAXOS, 300 / divisor, swarm);
+    let reached = survives(&paxos::descriptor(), 300 / divisor, swarm);
     let figures = [
         (reached.completed_ops, 100_000),
         (reached.ops_after_heal, 40_000),
@@ -90,8 +90,8 @@ fn paxos_survives_what_it_claims_to_bear_sampled() {
 #[test]
 fn every_planted_bug_runs() {
     let (plan, args) = swarm(1);
-    for bug in PAXOS.bugs {
-        assert!(run(&PAXOS, &plan, &args, Some(bug.name), 1).coverage.events > 0, "{}", bug.name);
+    for bug in paxos::descriptor().bugs {
+        assert!(run(&paxos::descriptor(), &plan, &args, Some(bug.name), 1).coverage.events > 0, "{}", bug.name);
     }
 }
 
@@ -104,9 +104,9 @@ fn bugs_of_phase_one_are_caught_where_paxos_survives() {
     falling.clients.count = 8;
     falling.network.loss = Ppm::percent(3);
     falling.faults = vec![every("isolate", (300, 1_000), Some((300, 800)), &[("node", target("leader"))])];
-    let args = args(&PAXOS, &[]);
+    let args = args(&paxos::descriptor(), &[]);
     for bug in ["ignores-accepted-value", "noop-over-accepted", "skip-phase1"] {
-        let caught = seeds_that_catch(bug, &PAXOS, &falling, &args);
+        let caught = seeds_that_catch(bug, &paxos::descriptor(), &falling, &args);
         assert!(caught >= 4, "{bug}: caught by {caught} of 12 seeds");
     }
 }
@@ -122,9 +122,9 @@ fn a_heal_leaves_as_many_servers_as_the_larger_of_both_quorums_needs() {
         let for_good = |node, at| PlannedFault { permanent: true, ..crash(node).at(Span::secs(at)) };
         plan.faults = vec![for_good("n4", 1), for_good("n5", 2)];
         plan.faults.extend(["n1", "n2", "n3"].map(|node| crash(node).at(Span::millis(6_900))));
-        let args = args(&PAXOS, &[("phase1-quorum", Value::Count(phase1))]);
+        let args = args(&paxos::descriptor(), &[("phase1-quorum", Value::Count(phase1))]);
         for seed in 0..5 {
-            let run = run(&PAXOS, &plan, &args, None, seed);
+            let run = run(&paxos::descriptor(), &plan, &args, None, seed);
             assert_eq!(run.verdict, Verdict::Pass, "{phase1} promises, seed {seed}");
             assert_eq!(run.coverage.restarts, 3 + undone, "{phase1} promises, seed {seed}");
         }
@@ -134,8 +134,8 @@ fn a_heal_leaves_as_many_servers_as_the_larger_of_both_quorums_needs() {
 #[test]
 fn quorums_that_need_not_meet_are_refused_before_anything_runs() {
     let plan = plan(5, 12, "kv");
-    let args = args(&PAXOS, &[("phase1-quorum", Value::Count(3)), ("phase2-quorum", Value::Count(2))]);
-    let errors = (PAXOS.check)(&args, &plan);
+    let args = args(&paxos::descriptor(), &[("phase1-quorum", Value::Count(3)), ("phase2-quorum", Value::Count(2))]);
+    let errors = (paxos::descriptor().check)(&args, &plan);
     assert_eq!(errors.iter().map(|(name, _)| *name).collect::<Vec<_>>(), ["phase2-quorum"]);
     assert!(Config::from_args(&args, 4).is_ok(), "of four nodes they would meet");
 }

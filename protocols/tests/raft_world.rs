@@ -2,7 +2,7 @@
 //! caught.
 
 use shaketable_protocols::raft::config::{Config, PARAMS};
-use shaketable_protocols::raft::{RAFT, Raft};
+use shaketable_protocols::raft::{self, Raft};
 use shaketable_protocols::tamper::{Setup, Tamper, Tampered};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
@@ -68,14 +68,14 @@ fn swarm(seed: u64) -> (Plan, Args) {
         ("snapshot-every", Value::Count(*rng.pick(&[1, 10, 1_000_000]).expect("not empty"))),
         ("chunk", Value::Count(*rng.pick(&[1, 16]).expect("not empty"))),
     ];
-    let args = args(&RAFT, &changes);
+    let args = args(&raft::descriptor(), &changes);
     (plan, args)
 }
 
 #[test]
 fn raft_survives_what_it_claims_to_bear_sampled() {
     let divisor = scaled(4, 1);
-    let reached = survives(&RAFT, 400 / divisor, swarm);
+    let reached = survives(&raft::descriptor(), 400 / divisor, swarm);
     let figures = [
         (reached.completed_ops, 150_000),
         (reached.ops_after_heal, 60_000),
@@ -105,9 +105,9 @@ fn bugs_that_show_at_once_are_caught_where_raft_survives() {
         every("isolate", (200, 800), Some((100, 600)), &[("node", target("leader"))]),
         every("crash", (100, 600), Some((30, 200)), &[("node", target("random"))]),
     ];
-    let plain = args(&RAFT, &[("elections", Value::Choice("plain"))]);
+    let plain = args(&raft::descriptor(), &[("elections", Value::Choice("plain"))]);
     for (bug, plan) in [("truncates-always", reordering), ("votes-shorter-log", cutting)] {
-        let caught = seeds_that_catch(bug, &RAFT, &plan, &plain);
+        let caught = seeds_that_catch(bug, &raft::descriptor(), &plan, &plain);
         assert!(caught >= 6, "{bug}: caught by {caught} of 12 seeds");
     }
 }
@@ -115,8 +115,8 @@ fn bugs_that_show_at_once_are_caught_where_raft_survives() {
 #[test]
 fn every_planted_bug_runs() {
     let (plan, args) = swarm(1);
-    for bug in RAFT.bugs {
-        let run = run(&RAFT, &plan, &args, Some(bug.name), 1);
+    for bug in raft::descriptor().bugs {
+        let run = run(&raft::descriptor(), &plan, &args, Some(bug.name), 1);
         let caught = matches!(run.verdict, Verdict::Violation(_));
         assert!(caught || run.coverage.completed_ops > 0, "{}", bug.name);
     }
@@ -196,7 +196,15 @@ fn a_fault_that_waits_for_what_a_candidate_sends_meets_a_candidate() {
         let state = State { role: Some(role), ..State::default() };
         let cut = PlannedFault::new("cut", &[("from", "sender"), ("to", "it")]).expect("a fault");
         let plan = Plan { faults: vec![cut.when(Trigger { state, occasion: Some(occasion) })], ..plan.clone() };
-        run(&RAFT, &plan, &args(&RAFT, &[("elections", Value::Choice("plain"))]), None, seed).applied.len()
+        run(
+            &raft::descriptor(),
+            &plan,
+            &args(&raft::descriptor(), &[("elections", Value::Choice("plain"))]),
+            None,
+            seed,
+        )
+        .applied
+        .len()
     };
     for seed in 0..10 {
         assert_eq!((struck(Role::Candidate, seed), struck(Role::Follower, seed)), (1, 0), "seed {seed}");

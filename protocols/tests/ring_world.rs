@@ -1,15 +1,15 @@
 //! The ring store in the simulated world: it survives its fault model, and refuses workloads that
 //! it cannot serve.
 
-use shaketable_protocols::quorum_store::RING;
+use shaketable_protocols::quorum_store;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::history::Outcome;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{Heal, Plan};
+use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
 
@@ -58,7 +58,7 @@ fn swarm(seed: u64) -> (Plan, Args) {
     plan.faults.extend(faults.into_iter().filter(|_| rng.below(2) == 0));
     let replicas = rng.between(1, nodes.min(5));
     let write = rng.between(1, replicas);
-    let mut args = Args::defaults(RING.params);
+    let mut args = Args::defaults(quorum_store::descriptor().params);
     for (name, count) in [("replicas", replicas), ("write-quorum", write), ("read-quorum", replicas + 1 - write)] {
         args.set(name, Value::Count(count));
     }
@@ -66,10 +66,9 @@ fn swarm(seed: u64) -> (Plan, Args) {
     (plan, args)
 }
 
-fn run(plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<Any> {
-    assert_eq!((RING.check)(args, plan), vec![]);
-    let bug = bug.map(|name| RING.bugs.iter().find(|bug| bug.name == name).expect("a bug of that name"));
-    (RING.run)(plan, args, bug, Seed(seed), None)
+fn run(plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<AnyService> {
+    assert_eq!((quorum_store::descriptor().check)(args, plan), vec![]);
+    quorum_store::descriptor().run_plan(plan, args, bug, Seed(seed))
 }
 
 #[test]
@@ -101,15 +100,22 @@ fn the_store_survives_what_it_claims_to_bear_sampled() {
 fn every_planted_bug_runs() {
     let mut plan = plan(3, "register", &[]);
     plan.faults = vec![fault("crash", &[("node", "random")])];
-    for bug in RING.bugs {
-        assert!(run(&plan, &Args::defaults(RING.params), Some(bug.name), 1).coverage.events > 0, "{}", bug.name);
+    for bug in quorum_store::descriptor().bugs {
+        assert!(
+            run(&plan, &Args::defaults(quorum_store::descriptor().params), Some(bug.name), 1).coverage.events > 0,
+            "{}",
+            bug.name
+        );
     }
 }
 
 #[test]
 fn what_registers_cannot_do_is_refused_by_name() {
     let refused = |plan: &Plan| -> Vec<&str> {
-        (RING.check)(&Args::defaults(RING.params), plan).iter().map(|(name, _)| *name).collect()
+        (quorum_store::descriptor().check)(&Args::defaults(quorum_store::descriptor().params), plan)
+            .iter()
+            .map(|(name, _)| *name)
+            .collect()
     };
     assert_eq!(refused(&plan(3, "register", &[])), Vec::<&str>::new());
     assert_eq!(refused(&plan(3, "kv", &[("cas", 0)])), Vec::<&str>::new());
@@ -120,10 +126,10 @@ fn what_registers_cannot_do_is_refused_by_name() {
 }
 
 /// Returns the longest time for which one client, all reads or all writes waited for a success.
-fn longest_wait(run: &Run<Any>, clients: usize) -> Span {
+fn longest_wait(run: &Run<AnyService>, clients: usize) -> Span {
     let mut events = Vec::new();
     for operation in run.history.iter() {
-        for waiter in [operation.id.client.index(), clients + usize::from(Any::is_read(&operation.op))] {
+        for waiter in [operation.id.client.index(), clients + usize::from(AnyService::is_read(&operation.op))] {
             events.push((operation.invoked.at, true, waiter));
             if let Outcome::Ok { returned, .. } = &operation.outcome {
                 events.push((returned.at, false, waiter));
@@ -155,7 +161,7 @@ fn contended(delay: Delay, clients: usize, reads: u64) -> Plan {
 #[test]
 fn nobody_starves_on_slow_links_sampled() {
     // Fewer retransmissions make the runs cheaper.
-    let mut args = Args::defaults(RING.params);
+    let mut args = Args::defaults(quorum_store::descriptor().params);
     args.set("retry", Value::Spans(Span::millis(400), Span::millis(800)));
     for (delay, clients, reads) in [(300, 4, 50), (300, 20, 90), (300, 8, 0)].into_iter().take(scaled(1, 3)) {
         let plan = contended(Delay::Fixed(Span::millis(delay)), clients, reads);

@@ -2,8 +2,8 @@
 //! Raft, seed by seed.
 
 #[allow(dead_code)] // Other tests use the rest.
-use shaketable_protocols::raft::RAFT;
-use shaketable_protocols::shards::SHARDS;
+use shaketable_protocols::raft;
+use shaketable_protocols::shards;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::run::Verdict;
@@ -32,12 +32,12 @@ fn one_group_gives_its_clients_what_plain_raft_gives_them() {
     let plan = troubled();
     for (snapshot_every, read) in [(1_000_000, "read-index"), (20, "lease"), (3, "log")] {
         let changes = [("snapshot-every", Value::Count(snapshot_every)), ("read", Value::Choice(read))];
-        let raft = args(&RAFT, &changes);
-        let mut shards = args(&SHARDS, &changes);
+        let raft = args(&raft::descriptor(), &changes);
+        let mut shards = args(&shards::descriptor(), &changes);
         shards.set("groups", Value::Count(1));
         for seed in 0..30 {
-            let plain = run(&RAFT, &plan, &raft, None, seed);
-            let hosted = run(&SHARDS, &plan, &shards, None, seed);
+            let plain = run(&raft::descriptor(), &plan, &raft, None, seed);
+            let hosted = run(&shards::descriptor(), &plan, &shards, None, seed);
             assert_eq!(hosted.verdict, plain.verdict, "seed {seed}");
             assert_eq!(hosted.coverage.events, plain.coverage.events, "seed {seed}");
             let shown = |run: &shaketable_sim::run::Run<_>| format!("{:?}", run.history);
@@ -51,7 +51,13 @@ fn three_groups_serve_while_each_has_its_own_leader() {
     let plan = troubled();
     let mut operations = 0;
     for seed in 0..60 {
-        let run = run(&SHARDS, &plan, &args(&SHARDS, &[("snapshot-every", Value::Count(10))]), None, seed);
+        let run = run(
+            &shards::descriptor(),
+            &plan,
+            &args(&shards::descriptor(), &[("snapshot-every", Value::Count(10))]),
+            None,
+            seed,
+        );
         assert_eq!(run.verdict, Verdict::Pass, "seed {seed}");
         operations += run.coverage.completed_ops;
     }

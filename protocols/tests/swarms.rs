@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_protocols::{CATALOGUE, Protocol};
+use shaketable_protocols::all;
 use shaketable_sim::param::{Args, DefaultValue, Value};
 use shaketable_sim::plan::{Heal, Plan};
+use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::spec::any::Any;
 use shaketable_sim::swarm::Swarm;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::workload::WORKLOADS;
@@ -16,7 +17,7 @@ use shaketable_sim::workload::WORKLOADS;
 use crate::scale::scaled;
 
 /// Runs a protocol with faults and parameters drawn from a seed.
-fn run(protocol: &'static Protocol, seed: u64) -> Run<Any> {
+fn run(protocol: &ProtocolType, seed: u64) -> Run<AnyService> {
     let mut plan = Plan::without_faults(5, Span::secs(11));
     plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(5), within: Span::millis(5_900) });
     let name = match protocol.name {
@@ -36,7 +37,7 @@ fn run(protocol: &'static Protocol, seed: u64) -> Run<Any> {
     }
     let draws = (0..8).map(|draw| Swarm::ALL.config(&defaults, protocol.params, protocol.dials, Seed(seed), draw));
     let config = draws.into_iter().find(|config| (protocol.check)(config, &plan).is_empty()).unwrap_or(defaults);
-    let mut drawn = Swarm::ALL.plan(&plan, &(protocol.bears)(&config, &plan), Seed(seed), 0);
+    let mut drawn = Swarm::ALL.plan(&plan, &protocol.tolerated_faults(&config, &plan), Seed(seed), 0);
     if protocol.name == "three-phase" {
         // It refuses what keeps messages from arriving in time.
         drawn.network = plan.network;
@@ -47,12 +48,13 @@ fn run(protocol: &'static Protocol, seed: u64) -> Run<Any> {
     }
     let plan = drawn;
     assert_eq!((protocol.check)(&config, &plan), vec![], "{} refuses what seed {seed} draws", protocol.name);
-    (protocol.run)(&plan, &config, None, Seed(seed), None)
+    protocol.run_plan(&plan, &config, None, Seed(seed))
 }
 
 #[test]
 fn every_protocol_survives_what_it_says_it_bears_and_names_all_its_messages_sampled() {
-    for protocol in CATALOGUE {
+    // The data pipelines have workloads of their own.
+    for protocol in all().iter().filter(|protocol| protocol.workloads.is_empty()) {
         let mut sent = BTreeSet::new();
         for seed in 0..scaled(15, 120) {
             let run = run(protocol, seed);
@@ -70,7 +72,7 @@ fn every_protocol_survives_what_it_says_it_bears_and_names_all_its_messages_samp
 
 #[test]
 fn every_dial_has_values_of_its_parameter() {
-    for protocol in CATALOGUE {
+    for protocol in all() {
         for dial in protocol.dials {
             let param = protocol.params.iter().find(|param| param.name == dial.param);
             let param = param.unwrap_or_else(|| panic!("{} has no parameter {}", protocol.name, dial.param));

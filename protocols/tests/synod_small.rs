@@ -1,10 +1,10 @@
 //! Bounded model checking of the Synod: the correct protocol holds in every state, and planted bugs
 //! are found with the shortest history that shows them.
 
-use shaketable_protocols::Bug;
-use shaketable_protocols::synod::SYNOD;
+use shaketable_protocols::synod;
 use shaketable_protocols::synod::small::{Small, explore_small};
 use shaketable_sim::explore::{Budget, Limits, Outcome};
+use shaketable_sim::protocol::internal::Bug;
 
 const LIMITS: Limits = Limits { states: 200_000, bytes: 1 << 30 };
 const QUIET: Budget = Budget { timers: 0, crashes: 0, duplicates: 0 };
@@ -14,7 +14,7 @@ fn small(nodes: usize, proposers: usize, budget: Budget) -> Small {
 }
 
 fn bug(name: &str) -> &'static Bug {
-    SYNOD.bugs.iter().find(|bug| bug.name == name).expect("a bug of that name")
+    synod::bugs::BUGS.iter().find(|bug| bug.name == name).expect("a bug of that name")
 }
 
 /// Explores a bounded model of the correct protocol. Returns the number of states and transitions,

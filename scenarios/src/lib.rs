@@ -158,15 +158,12 @@ mod scale;
 mod testing;
 
 pub use program::Program;
-pub use registry::{Duty, FaultModel, Protocol, ProtocolType, Runner, Service, Setting};
+pub use registry::{Duty, FaultModel, Protocol, ProtocolType, Service};
 pub use shaketable_entropy::seed_entropy;
 #[cfg(feature = "protocols")]
 pub use shipped::shipped;
 
 // Types that a protocol is written with.
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use shaketable_sim::check::invariant::Breach;
 pub use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NoInvariants, Property, Selection};
 pub use shaketable_sim::id::{ClientId, Key, NodeId, OpId, RequestId};
 pub use shaketable_sim::node::{

@@ -66,12 +66,6 @@ pub fn observed_prefix<S: Spec>(history: &[Operation<S>], seen: impl Fn(Moment) 
     known.collect()
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `observed_prefix`")]
-pub fn until<S: Spec>(history: &[Operation<S>], seen: impl Fn(Moment) -> bool) -> History<S> {
-    observed_prefix(history, seen)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

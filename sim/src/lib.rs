@@ -52,5 +52,3 @@ mod wait;
 pub mod world;
 
 pub mod explore;
-
-mod renamed;

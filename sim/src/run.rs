@@ -146,7 +146,3 @@ impl fmt::Display for Verdict {
         }
     }
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `FaultCounts`")]
-pub type Struck = FaultCounts;

@@ -1,18 +1,18 @@
 //! Raft as it is measured, and the bare loop with as many messages.
 
-use shaketable_protocols::raft::RAFT;
+use shaketable_protocols::raft;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::spec::any::Any;
 use shaketable_sim::workload::WORKLOADS;
 
 use crate::bare::Bare;
 
 /// Runs Raft with its default parameters, as the program does. The run must pass.
-pub(crate) fn run(plan: &Plan, seed: u64) -> Run<Any> {
-    let run = (RAFT.run)(plan, &Args::defaults(RAFT.params), None, Seed(seed), None);
+pub(crate) fn run(plan: &Plan, seed: u64) -> Run<AnyService> {
+    let run = raft::descriptor().run_plan(plan, &Args::defaults(raft::descriptor().params), None, Seed(seed));
     assert_eq!(run.verdict, Verdict::Pass, "a benchmark must measure a run that works");
     run
 }

@@ -61,20 +61,18 @@ use shaketable_sim::spec::any::{self, Any};
 
 pub mod bugs;
 pub mod config;
-#[doc(hidden)]
 pub mod coordinator;
 mod hunt;
 pub mod invariants;
 mod milestones;
-#[doc(hidden)]
 pub mod participant;
 pub mod rules;
 pub mod small;
 mod stable;
 mod swarm;
 mod takeover;
-pub(crate) mod three_phase;
-pub(crate) mod two_phase;
+pub mod three_phase;
+pub mod two_phase;
 pub mod types;
 
 use crate::shared::locking::Lists;
@@ -82,8 +80,6 @@ use config::{Config, Phases};
 use coordinator::Coordinated;
 use participant::{Asked, Branch};
 use stable::Outcomes;
-pub use three_phase::THREE_PHASE;
-pub use two_phase::TWO_PHASE;
 use types::{Changes, Msg, News, Record, Timer, Word};
 
 /// A node.

@@ -6,14 +6,12 @@ use super::AtomicCommit;
 use super::bugs::three_phase::{BUGS, planted};
 use super::config::{Config, THREE_PHASE as PARAMS, unservable, untimely};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::milestones;
 use super::swarm::three_phase as swarm;
 use crate::shared::tables::protocol;
 
 protocol! {
-    /// Three-phase commit, as scenarios see it.
-    THREE_PHASE = "three-phase",
+    name: "three-phase",
     doc: "three-phase commit: participants can decide without the coordinator, provided that failure detection is accurate (Skeen 1981)",
     tolerates: "crashes of up to all but one node at a time, with disks intact; no message loss and no late messages",
     notation: "`c1#7.2` is a transaction: attempt 2 of operation 7 of client c1",

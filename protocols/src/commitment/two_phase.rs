@@ -4,14 +4,12 @@ use super::AtomicCommit;
 use super::bugs::two_phase::{BUGS, planted};
 use super::config::{Config, TWO_PHASE as PARAMS, unservable};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::milestones;
 use super::swarm::two_phase as swarm;
 use crate::shared::tables::protocol;
 
 protocol! {
-    /// Two-phase commit, as scenarios see it.
-    TWO_PHASE = "two-phase",
+    name: "two-phase",
     doc: "two-phase commit: a transaction commits on all nodes or on none, and participants block on the coordinator (Gray & Lamport 2006, §3)",
     tolerates: "any number of nodes temporarily down or partitioned, with disks intact; any message loss, delay, duplication and reordering; any clock error",
     notation: "`c1#7.2` is a transaction: attempt 2 of operation 7 of client c1",

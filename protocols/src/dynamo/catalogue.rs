@@ -7,13 +7,11 @@ use super::Dynamo;
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS, unservable};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::{milestones, swarm};
 use crate::shared::tables::protocol;
 
 protocol! {
-    /// The store, as scenarios see it.
-    DYNAMO = "dynamo",
+    name: "dynamo",
     doc: "Dynamo-style store: consistent hashing with sloppy quorums, hinted handoff and siblings, always available for writes (DeCandia et al. 2007)",
     tolerates: "any number of nodes down or partitioned: a key is available while R and W nodes are reachable, \
                 owners or not, unless a single link stays cut; fewer than W nodes with a lost or corrupted disk; any \

@@ -75,35 +75,29 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::view::View;
 
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 mod churn;
-#[doc(hidden)]
 pub mod collection;
 pub mod config;
 mod coordinator;
-#[doc(hidden)]
 pub mod gossip;
 mod handoff;
 mod hunt;
 pub mod invariants;
-#[doc(hidden)]
 pub mod membership;
-#[doc(hidden)]
 pub mod merkle;
 mod milestones;
 mod past;
 mod repair;
-#[doc(hidden)]
 pub mod replica;
 pub mod rules;
 mod swarm;
 pub mod types;
 mod under_way;
-#[doc(hidden)]
 pub mod versions;
 mod view;
 
-pub use catalogue::DYNAMO;
+pub use catalogue::descriptor;
 use collection::Collection;
 pub use config::Config;
 use coordinator::Task;

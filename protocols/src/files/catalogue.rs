@@ -9,7 +9,6 @@ use shaketable_sim::time::Span;
 
 use super::bugs::{BUGS, planted};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Config, FileSystem, Settings, milestones};
 use crate::host::journal::Correct;
@@ -42,8 +41,7 @@ const OWN: [Param; 7] = [
 ];
 
 protocol! {
-    /// The file system, as scenarios see it.
-    FILES = "files",
+    name: "files",
     doc: "distributed file system: metadata in a Raft group, file contents on chunk servers (Ghemawat et al. 2003)",
     tolerates: "the same faults as Raft among the metadata servers; fewer lost chunk server disks than the replication factor",
     notation: "`k1/2@7` is a chunk version: directory k1, chunk 2, version 7 of that directory",
@@ -131,15 +129,15 @@ impl Config {
     }
 }
 
-mod swarm {
+pub(crate) mod swarm {
     use super::{Args, FaultModel, Milestone, Plan, TunableParam, group, joined, milestones};
-    use crate::raft::RAFT;
-    use crate::shards::SHARDS;
+    use crate::raft;
+    use crate::shards;
 
-    pub(super) const DIALS: &[TunableParam] = SHARDS.dials;
+    pub(super) const DIALS: &[TunableParam] = shards::swarm::DIALS;
 
     /// Those of the group, the calls to it, and those of chunk servers.
-    pub(super) const MESSAGES: &[&str] = joined!(&str: OWN_MESSAGES, RAFT.messages);
+    pub(crate) const MESSAGES: &[&str] = joined!(&str: OWN_MESSAGES, raft::swarm::MESSAGES);
 
     const OWN_MESSAGES: &[&str] = &[
         "Call", "Return", "Refuse", "Store", "Stored", "Fetch", "Fetched", "Report", "Noted", "Copy", "Remove", "Evict",
@@ -149,10 +147,10 @@ mod swarm {
 
     /// Fewer disks may be lost than there are copies. The others must be a quorum of the names, and
     /// enough to write to.
-    pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
+    pub(crate) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         let (names, copies) = (args.count("names") as usize, args.count("copies") as usize);
         let disks = (copies - 1).min((names - 1) / 2).min(plan.nodes.saturating_sub(names + copies));
-        let raft = (RAFT.bears)(&group(args), plan);
+        let raft = raft::swarm::fault_model(&group(args), plan);
         FaultModel { disks, messages: MESSAGES, milestones: MILESTONES, commands: &["campaign", "transfer"], ..raft }
     }
 }

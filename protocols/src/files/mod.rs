@@ -25,19 +25,19 @@ use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::time::Span;
 
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 mod front;
 mod hunt;
 pub mod invariants;
 mod milestones;
-#[doc(hidden)]
 pub mod names;
 pub mod rules;
 mod server;
 pub mod types;
 mod upkeep;
 
-pub use catalogue::{FILES, PARAMS, config};
+pub use catalogue::{PARAMS, config, descriptor};
+pub(crate) use catalogue::{contradictions, swarm};
 
 use crate::host::layer::{Call, Layer, LayerCtx};
 use crate::host::{self, Host};

@@ -7,13 +7,11 @@ use super::Paxos;
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::{milestones, swarm};
 use crate::shared::tables::protocol;
 
 protocol! {
-    /// Multi-Paxos, as scenarios see it.
-    PAXOS = "paxos",
+    name: "paxos",
     doc: "Multi-Paxos: a replicated log with one Paxos instance per slot and a stable leader (Lamport 2001; van Renesse & Altinbuken 2015)",
     tolerates: "nodes that are down, partitioned or have a lost or corrupted disk, as long as a quorum for both \
                 phases remains (fewer than half, unless quorum sizes are set); any message loss, delay, duplication \

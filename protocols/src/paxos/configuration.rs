@@ -14,10 +14,6 @@ use super::rules::Rules;
 pub use super::types::EffectiveConfiguration;
 use super::types::Slot;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Tenure;
-
 /// The configurations that the decisions of the slots up to one have made: a part of the state on
 /// which all replicas agree.
 ///

@@ -9,10 +9,6 @@ use shaketable_sim::digest::digest_of;
 
 use super::types::{Slot, Value, Vote};
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Ledger;
-
 /// All slots of a node in memory.
 #[derive(Clone, Debug)]
 pub struct SlotLog<O> {

@@ -79,23 +79,19 @@ use shaketable_sim::view::View;
 
 mod acceptor;
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 pub mod config;
-#[doc(hidden)]
 pub mod configuration;
 mod hunt;
 pub mod invariants;
 mod leader;
 mod learner;
-#[doc(hidden)]
 pub mod lease;
-#[doc(hidden)]
 pub mod ledger;
 mod members;
 mod membership;
 mod milestones;
 mod proposer;
-#[doc(hidden)]
 pub mod quorums;
 mod read;
 mod recovery;
@@ -107,7 +103,7 @@ mod transfer;
 pub mod types;
 mod view;
 
-pub use catalogue::PAXOS;
+pub use catalogue::descriptor;
 pub use config::Config;
 use leader::Leader;
 use ledger::SlotLog;

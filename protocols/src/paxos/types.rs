@@ -13,10 +13,6 @@ use shaketable_sim::spec::{Data, Spec};
 use super::members::Configuration;
 use crate::shared::number::{number, steps};
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::{Beat, Tenure};
-
 number! {
     /// The part of a ballot that grows. Ballots begin at round 1.
     Round

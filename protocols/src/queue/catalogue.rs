@@ -8,7 +8,6 @@ use shaketable_sim::time::Span;
 
 use super::bugs::{BUGS, planted};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Broker, Config, Settings, milestones};
 use crate::host::journal::Correct;
@@ -38,8 +37,7 @@ const OWN: [Param; 5] = [
 ];
 
 protocol! {
-    /// The queues, as scenarios see them.
-    QUEUE = "queue",
+    name: "queue",
     doc: "message queues on Raft with at-least-once delivery, redelivery and dead letters (RabbitMQ's quorum queues)",
     tolerates: "the same faults as Raft among the servers; any fault on agents, but the queue is linearizable only while no message is requeued",
     notation: "`m3` is the third published message; `d5` is the fifth delivery",
@@ -108,19 +106,19 @@ impl Config {
 
 mod swarm {
     use super::{Args, FaultModel, Literal, Plan, TunableParam, joined, milestones, of_group, settings};
-    use crate::raft::RAFT;
-    use crate::shards::SHARDS;
+    use crate::raft;
+    use crate::shards;
 
-    pub(super) const DIALS: &[TunableParam] = joined!(TunableParam: OWN_DIALS, SHARDS.dials);
+    pub(super) const DIALS: &[TunableParam] = joined!(TunableParam: OWN_DIALS, shards::swarm::DIALS);
 
     const OWN_DIALS: &[TunableParam] =
         &[TunableParam { param: "delivery-limit", values: &[Literal::Count(1), Literal::Count(3)] }];
 
-    pub(super) const MESSAGES: &[&str] = joined!(&str: &["Call", "Return", "Refuse", "Alive"], RAFT.messages);
+    pub(super) const MESSAGES: &[&str] = joined!(&str: &["Call", "Return", "Refuse", "Alive"], raft::swarm::MESSAGES);
 
     pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         let disks = settings(args).agents(plan.nodes).spare_disks();
-        let raft = (RAFT.bears)(&of_group(args, args.count("servers")), plan);
+        let raft = raft::swarm::fault_model(&of_group(args, args.count("servers")), plan);
         FaultModel {
             disks,
             messages: MESSAGES,

@@ -22,16 +22,15 @@ use shaketable_sim::time::{Ppm, Span};
 
 mod agent;
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 mod hunt;
 pub mod invariants;
-#[doc(hidden)]
 pub mod machine;
 mod milestones;
 pub mod rules;
 mod server;
 
-pub use catalogue::{PARAMS, QUEUE, config};
+pub use catalogue::{PARAMS, config, descriptor};
 
 use crate::host::layer::{Call, Layer, LayerCtx};
 use crate::host::{self, Host};

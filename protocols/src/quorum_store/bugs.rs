@@ -179,7 +179,6 @@ impl Rules for DuelingCoordinators {
 }
 
 /// Plants a bug of the store in the node around it.
-#[doc(hidden)]
 pub fn planted_in_node(name: &str) -> Option<crate::tamper::Planted<dyn Rules, super::membership::RingNode>> {
     Some(match planted(name)? {
         Planted::Rules(rules) => crate::tamper::Planted::Rules(rules),

@@ -5,7 +5,7 @@ use shaketable_sim::plan::Plan;
 
 use super::bugs::{BUGS, planted_in_node as planted};
 use super::config::{Config, PARAMS, PLACEMENT_SEED, unservable};
-use super::invariants::{CONVERGENCE, PROPERTIES};
+use super::invariants::CONVERGENCE;
 use super::membership::RingNode;
 use super::{hunt, milestones, swarm};
 use crate::shared::tables::protocol;
@@ -17,8 +17,7 @@ fn convergence_obstacle(args: &Args, plan: &Plan) -> Option<String> {
 }
 
 protocol! {
-    /// The store, as scenarios see it.
-    RING = "ring",
+    name: "ring",
     doc: "quorum store: leaderless registers with consistent hashing and strict quorums (DeCandia et al. 2007; Attiya, Bar-Noy & Dolev 1995)",
     tolerates: "safe with any number of nodes down or partitioned; a key is available while R and W of its replicas \
                 are up and reachable; fewer than half of a key's replicas with a lost or corrupted disk; any message \

@@ -64,27 +64,25 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 pub mod config;
 mod coordinator;
 mod envelope;
 mod hunt;
 pub mod invariants;
 mod key_map;
-#[doc(hidden)]
 pub mod membership;
 mod milestones;
 mod ownership;
 pub mod placement;
 mod repair;
-#[doc(hidden)]
 pub mod replica;
 pub mod rules;
 mod swarm;
 pub mod types;
 mod view;
 
-pub use catalogue::RING;
+pub use catalogue::descriptor;
 pub use config::Config;
 use coordinator::{Repairs, Task, Told};
 use envelope::{Envelope, Stamp};

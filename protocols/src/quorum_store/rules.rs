@@ -72,7 +72,6 @@ pub trait Rules: Debug + Sync {
         earlier
     }
 
-    #[doc(hidden)]
     /// Paxos §2.4: proposers that keep preempting each other choose nothing. Returns the number of
     /// round trips for which a coordinator yields to another attempt at a write: one per phase.
     ///

@@ -7,13 +7,11 @@ use super::Raft;
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::{milestones, swarm};
 use crate::shared::tables::protocol;
 
 protocol! {
-    /// Raft, as scenarios see it.
-    RAFT = "raft",
+    name: "raft",
     doc: "Raft: a replicated log with an elected leader (Ongaro & Ousterhout 2014)",
     tolerates: "fewer than half of the nodes down, partitioned or with a lost or corrupted disk (except corruption \
                 of the newest record, which looks like a torn write); any message loss, delay, duplication and \

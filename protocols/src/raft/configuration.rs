@@ -10,10 +10,6 @@ pub use super::members::{Change, Configuration, Voters};
 use super::rules::Rules;
 use crate::shared::quorum;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Electorate;
-
 impl Configuration {
     /// Returns the next configuration on the way to a cluster whose voters are `goal`; none if this
     /// is it. `leader` is the server that makes the change.

@@ -30,10 +30,6 @@ use super::progress::Progress;
 use super::types::{EntryId, LogIndex, Term};
 use super::{Config, Raft};
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Figure3;
-
 mod changes;
 mod commitment;
 mod copies;

@@ -78,38 +78,34 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::view::View;
 
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 mod catch_up;
 pub mod config;
-#[doc(hidden)]
 pub mod configuration;
 mod election;
 pub(crate) mod hunt;
 pub mod invariants;
 mod leader;
-#[doc(hidden)]
 pub mod lease;
-#[doc(hidden)]
 pub mod log;
 mod machine;
 mod members;
 mod membership;
-mod milestones;
+pub(crate) mod milestones;
 mod progress;
 mod read;
 mod recovery;
-#[doc(hidden)]
 pub mod rejoin;
 mod replication;
 pub mod rules;
 mod snapshot;
-mod swarm;
+pub(crate) mod swarm;
 mod ticks;
 mod transfer;
 pub mod types;
 mod view;
 
-pub use catalogue::RAFT;
+pub use catalogue::descriptor;
 pub use config::Config;
 use election::{Candidacy, Following};
 use leader::Leader;

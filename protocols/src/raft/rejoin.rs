@@ -74,10 +74,6 @@ pub use super::types::{DiskLossId, Rejoin};
 use super::types::{EntryId, LogIndex, Msg, MsgOf, Payload, Round};
 use super::{Following, Raft, Role, milestones};
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Loss;
-
 /// A server that has reported a loss, as its leader knows it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ReportedLoss {

@@ -19,9 +19,6 @@ use super::members::{Change, Voters};
 use super::types::{EntryId, LogIndex, Round, Term};
 use crate::shared::lease;
 
-#[doc(hidden)]
-pub use self::SnapshotAction as Taking;
-
 /// The decisions of Raft. See the [module](self).
 pub trait Rules: Debug + Sync {
     /// §5.1: a server that sees a term above its own adopts it, and becomes a follower if it is

@@ -17,10 +17,6 @@ use super::members::Configuration;
 use crate::shared::number::number;
 pub use crate::shared::slice::Shared;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Loss;
-
 number! {
     /// A term: Raft's logical time (§5.1). The first election is for term 1; nobody leads in term
     /// 0.

@@ -8,7 +8,6 @@ use shaketable_sim::time::Span;
 
 use super::bugs::{BUGS, planted};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Config, Recipe, Registry, Settings, milestones};
 use crate::host::journal::Correct;
@@ -47,8 +46,7 @@ const OWN: [Param; 7] = [
 ];
 
 protocol! {
-    /// The registry, as scenarios see it.
-    REGISTRY = "registry",
+    name: "registry",
     doc: "coordination service on Raft: watches, leases, and locks with fencing tokens (etcd; Burrows 2006)",
     tolerates: "the same faults as Raft among the servers; any fault on agents; the store must not lose its disk",
     notation: "`r7` is a revision; `s7` is the session opened at that revision; `#7` is a fencing token",
@@ -115,10 +113,10 @@ impl Config {
 
 mod swarm {
     use super::{Args, FaultModel, Literal, Plan, TunableParam, joined, milestones, of_group, settings};
-    use crate::raft::RAFT;
-    use crate::shards::SHARDS;
+    use crate::raft;
+    use crate::shards;
 
-    pub(super) const DIALS: &[TunableParam] = joined!(TunableParam: OWN_DIALS, SHARDS.dials);
+    pub(super) const DIALS: &[TunableParam] = joined!(TunableParam: OWN_DIALS, shards::swarm::DIALS);
 
     const OWN_DIALS: &[TunableParam] = &[
         TunableParam {
@@ -128,7 +126,7 @@ mod swarm {
         TunableParam { param: "history", values: &[Literal::Count(1), Literal::Count(4)] },
     ];
 
-    pub(super) const MESSAGES: &[&str] = joined!(&str: OWN_MESSAGES, RAFT.messages);
+    pub(super) const MESSAGES: &[&str] = joined!(&str: OWN_MESSAGES, raft::swarm::MESSAGES);
 
     const OWN_MESSAGES: &[&str] = &[
         "Call",
@@ -156,7 +154,7 @@ mod swarm {
     pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         let (settings, fixed) = (settings(args), args.choice("membership") == "fixed");
         let disks = if fixed && settings.store().is_none() { settings.agents(plan.nodes).spare_disks() } else { 0 };
-        let raft = (RAFT.bears)(&of_group(args, args.count("servers")), plan);
+        let raft = raft::swarm::fault_model(&of_group(args, args.count("servers")), plan);
         let commands = if fixed { &["campaign", "transfer"] } else { raft.commands };
         FaultModel { disks, messages: MESSAGES, milestones: milestones::ALL, commands, ..raft }
     }

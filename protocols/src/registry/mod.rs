@@ -24,10 +24,9 @@ use shaketable_sim::time::{Ppm, Span};
 
 mod agent;
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 mod hunt;
 pub mod invariants;
-#[doc(hidden)]
 pub mod machine;
 mod milestones;
 mod partial;
@@ -36,7 +35,7 @@ mod server;
 mod store;
 pub mod types;
 
-pub use catalogue::{PARAMS, REGISTRY, config};
+pub use catalogue::{PARAMS, config, descriptor};
 
 use crate::host::layer::{Call, Layer, LayerCtx};
 use crate::host::{self, Host};

@@ -6,10 +6,10 @@ use shaketable_sim::protocol::{ExtraFault, Guarantee};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::bugs::{BUGS, planted};
-use super::{Config, PROPERTIES, Shards};
+use super::{Config, Shards};
 use crate::host::MOST_GROUPS;
 use crate::host::journal::{Correct, Rules};
-use crate::raft::{self, RAFT};
+use crate::raft;
 use crate::shared::tables::protocol;
 
 /// The parameters of `[shards]`: the number of groups, and those of Raft that do not change
@@ -28,8 +28,7 @@ pub static PARAMS: &[Param] = &[
 ];
 
 protocol! {
-    /// The store, as scenarios see it.
-    SHARDS = "shards",
+    name: "shards",
     doc: "sharded key-value store: several Raft groups, each with a replica on every node",
     tolerates: "the same faults as Raft, in each group",
     notation: "the same as Raft; `AppendEntries/2` is a message of group 2",
@@ -62,23 +61,23 @@ impl Config {
     }
 }
 
-mod swarm {
+pub(crate) mod swarm {
     use shaketable_sim::node::Milestone;
 
     use crate::host::names;
 
-    use super::{Args, FaultModel, Plan, RAFT, TunableParam, group};
+    use super::{Args, FaultModel, Plan, TunableParam, group, raft};
 
     /// Those of Raft, but for changes of the members and lost disks.
-    pub(super) const MILESTONES: &[Milestone] = RAFT.milestones.split_at(7).0;
+    pub(super) const MILESTONES: &[Milestone] = raft::milestones::ALL.split_at(7).0;
 
     pub(super) const MESSAGES: &[&str] = names::SENT;
 
     /// Those of Raft, but for changes of the members.
-    pub(super) const DIALS: &[TunableParam] = RAFT.dials.split_at(RAFT.dials.len() - 1).0;
+    pub(crate) const DIALS: &[TunableParam] = raft::swarm::DIALS.split_at(raft::swarm::DIALS.len() - 1).0;
 
-    pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
-        FaultModel { messages: MESSAGES, milestones: MILESTONES, ..(RAFT.bears)(&group(args), plan) }
+    pub(crate) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
+        FaultModel { messages: MESSAGES, milestones: MILESTONES, ..raft::swarm::fault_model(&group(args), plan) }
     }
 }
 
@@ -93,6 +92,6 @@ mod tests {
         expected.retain(|name| !["members", "membership", "tick"].contains(name));
         assert_eq!(names(PARAMS)[1..], expected);
         assert_eq!(swarm::MILESTONES.last().map(|milestone| milestone.name), Some("commits-before-own-sync"));
-        assert_eq!(RAFT.dials.last().map(|dial| dial.param), Some("membership"));
+        assert_eq!(raft::swarm::DIALS.last().map(|dial| dial.param), Some("membership"));
     }
 }

@@ -10,11 +10,12 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op, Ret};
 
 mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 
 pub use bugs::{BUGS, Planted, planted};
 pub(crate) use catalogue::config;
-pub use catalogue::{PARAMS, SHARDS};
+pub(crate) use catalogue::swarm;
+pub use catalogue::{PARAMS, descriptor};
 
 use crate::host::invariants::PROPERTY;
 use crate::host::layer::{Layer, LayerCtx};

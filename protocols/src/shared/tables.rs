@@ -40,7 +40,7 @@ pub(crate) const fn join<T: Copy, const N: usize>(parts: &[&[T]]) -> [T; N] {
 macro_rules! milestones {
     ($($(#[$meta:meta])* $milestone:ident = $name:literal, $doc:literal;)*) => {
         /// All milestones of the protocol.
-        pub(super) const ALL: &[shaketable_sim::node::Milestone] = &[$($milestone),*];
+        pub(crate) const ALL: &[shaketable_sim::node::Milestone] = &[$($milestone),*];
 
         $($(#[$meta])*
         pub(super) const $milestone: shaketable_sim::node::Milestone =
@@ -55,8 +55,8 @@ macro_rules! bugs {
         pub type Planted = $crate::tamper::Planted<dyn Rules, $node>;
 
         /// All planted bugs of the protocol.
-        pub static BUGS: &[$crate::Bug] =
-            &[$($crate::Bug { name: $name, doc: $doc, source: $source, caught_by: $caught_by }),*];
+        pub static BUGS: &[shaketable_sim::protocol::internal::Bug] =
+            &[$(shaketable_sim::protocol::internal::Bug { name: $name, doc: $doc, source: $source, caught_by: $caught_by }),*];
 
         /// Returns how the bug of this name is planted. None if there is no such bug.
         pub fn planted(name: &str) -> Option<Planted> {
@@ -68,55 +68,32 @@ macro_rules! bugs {
     };
 }
 
-/// Describes a protocol with the public builder, and declares its constant for the catalogue. Its
-/// folder has `PARAMS`, `PROPERTIES`, `BUGS`, `planted` and `swarm`.
+/// Declares the function `descriptor`, which describes a protocol with the public builder. Its
+/// folder has `PARAMS`, `BUGS`, `planted` and `swarm`.
 ///
 /// `config` reads the configuration of a node from the parameters and the plan; `misfits` are
 /// errors in the parameters that it does not find. `kinds` and `guarantees` are calls of the
 /// builder.
 macro_rules! protocol {
-    ($(#[$meta:meta])* $protocol:ident = $name:literal,
+    (name: $name:literal,
      doc: $doc:literal, tolerates: $tolerates:literal, notation: $notation:literal, milestones: $milestones:expr,
      nodes: $node:ty, config: |$args:ident, $plan:ident| $config:expr, misfits: $misfits:expr
      $(, kinds: [$($kind:ident($($argument:expr),*)),* $(,)?])?
      $(, guarantees: [$($guarantee:ident($($value:expr),*)),* $(,)?])? $(,)?) => {
-        $(#[$meta])*
-        pub const $protocol: $crate::Protocol = $crate::Protocol {
-            name: $name,
-            doc: $doc,
-            tolerates: $tolerates,
-            notation: $notation,
-            bears: swarm::fault_model,
-            params: PARAMS,
-            dials: swarm::DIALS,
-            messages: swarm::MESSAGES,
-            properties: PROPERTIES,
-            milestones: $milestones,
-            bugs: BUGS,
-            check: |$args, $plan| {
-                let _ = $plan; // Few protocols look at it.
-                let mut errors = $config.err().unwrap_or_default();
-                errors.extend($misfits);
-                errors
-            },
-            run: |plan, args, bug, seed, trace| {
-                builder().recipe().run_with(&$crate::run::inputs(plan, args, BUGS, bug, seed), trace)
-            },
-            fork: |plan, args, bug, seed, events, then| {
-                builder().recipe().fork_with(&$crate::run::inputs(plan, args, BUGS, bug, seed), events, then)
-            },
-        };
-
-        /// Returns the protocol's descriptor.
-        pub(crate) fn descriptor() -> shaketable_sim::protocol::ProtocolType {
-            // Protocols that share a node type may reach only some of its milestones.
-            let mut protocol = shaketable_sim::protocol::ProtocolType::from(builder()).milestones($milestones);
-            protocol.lists_all_messages = true;
-            protocol
+        /// Returns the contradictions between values that are each valid by themselves.
+        pub(crate) fn contradictions(
+            $args: &shaketable_sim::param::Args,
+            $plan: &shaketable_sim::plan::Plan,
+        ) -> Vec<(&'static str, shaketable_sim::param::ParamError)> {
+            let _ = $plan; // Few protocols look at it.
+            let mut errors = $config.err().unwrap_or_default();
+            errors.extend($misfits);
+            errors
         }
 
+        /// Returns the protocol, as scenarios see it.
         #[cold]
-        fn builder() -> shaketable_sim::protocol::Protocol<$crate::tamper::Tampered<$node>> {
+        pub fn descriptor() -> shaketable_sim::protocol::ProtocolType {
             let mut protocol = shaketable_sim::protocol::Protocol::<$crate::tamper::Tampered<$node>>::with_plan(
                 $name,
                 $doc,
@@ -127,7 +104,7 @@ macro_rules! protocol {
             )
             .built_in()
             .params(PARAMS)
-            .check($protocol.check)
+            .check(contradictions)
             .tunable(swarm::DIALS)
             .messages(swarm::MESSAGES)
             .fault_model_by($tolerates, swarm::fault_model)
@@ -141,6 +118,9 @@ macro_rules! protocol {
                     })
                     .bug_source(bug.source);
             }
+            let mut protocol = shaketable_sim::protocol::ProtocolType::from(protocol);
+            // Protocols that share a node type may reach only some of its milestones.
+            (protocol.milestones, protocol.lists_all_messages) = ($milestones, true);
             protocol
         }
     };

@@ -6,13 +6,11 @@ use shaketable_sim::spec::any::Any;
 use super::Synod;
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS, unservable};
-use super::invariants::PROPERTIES;
 use super::{milestones, swarm};
 use crate::shared::tables::protocol;
 
 protocol! {
-    /// The Synod, as scenarios see it.
-    SYNOD = "synod",
+    name: "synod",
     doc: "single-decree Paxos with separate proposer, acceptor and learner roles: each object is decided once, without a leader (Lamport 2001, §2; 1998, §2)",
     tolerates: "fewer than half of the nodes down, partitioned or with a lost or corrupted disk (except corruption \
                 of the newest record, which looks like a torn write); any message loss, delay, duplication and \

@@ -66,16 +66,13 @@ use shaketable_sim::node::{Command, Ctx, Milestone, Node, Observation, Op, Recov
 use shaketable_sim::spec::Spec;
 use shaketable_sim::view::View;
 
-#[doc(hidden)]
 pub mod acceptor;
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 pub mod config;
 pub mod invariants;
-#[doc(hidden)]
 pub mod learner;
 mod milestones;
-#[doc(hidden)]
 pub mod proposer;
 pub mod rules;
 pub mod small;
@@ -87,7 +84,7 @@ mod view;
 use crate::shared::commands::UNSUPPORTED;
 use crate::shared::compaction;
 use acceptor::Acceptor;
-pub use catalogue::SYNOD;
+pub use catalogue::descriptor;
 pub use config::Config;
 use config::Learners;
 use learner::Learner;

@@ -3,6 +3,7 @@
 
 use shaketable_sim::explore::{BoundedModel, Budget, Explored, Limits, explore};
 use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::protocol::internal::Bug;
 use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::spec::consensus;
 use shaketable_sim::time::Span;
@@ -10,7 +11,6 @@ use shaketable_sim::time::Span;
 use super::Synod;
 use super::bugs::{Planted, planted};
 use super::config::{Config, Learners};
-use crate::Bug;
 use crate::tamper::{Setup, Tampered};
 
 /// The size of a bounded model. Acceptors report what they accept only to the proposer: the state

@@ -8,7 +8,6 @@ use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::bugs::{BUGS, planted};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Config, Transactions, agent, milestones};
 use crate::raft;
@@ -35,8 +34,7 @@ const OWN: [Param; 4] = [
 ];
 
 protocol! {
-    /// Transactions over several Raft groups, as scenarios see them.
-    TRANSACTIONS = "transactions",
+    name: "transactions",
     doc: "distributed transactions: two-phase commit whose participants are fault-tolerant Raft groups (Corbett et al. 2012, §4.2.1)",
     tolerates: "the same faults as Raft, in each group; coordinator crashes at any time",
     notation: "`c1#7.2` is a transaction: attempt 2 of operation 7 of client c1",
@@ -115,9 +113,9 @@ impl Config {
 mod swarm {
     use super::{Args, FaultModel, Milestone, Plan, TunableParam, joined, milestones};
     use crate::host::names::SENT;
-    use crate::shards::SHARDS;
+    use crate::shards;
 
-    pub(super) const DIALS: &[TunableParam] = SHARDS.dials;
+    pub(super) const DIALS: &[TunableParam] = shards::swarm::DIALS;
 
     /// Those of the groups, and the calls to them.
     pub(super) const MESSAGES: &[&str] = joined!(&str: &["Call", "Return", "Refuse"], SENT);
@@ -125,6 +123,6 @@ mod swarm {
     const MILESTONES: &[Milestone] = milestones::ALL;
 
     pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
-        FaultModel { messages: MESSAGES, milestones: MILESTONES, ..(SHARDS.bears)(args, plan) }
+        FaultModel { messages: MESSAGES, milestones: MILESTONES, ..shards::swarm::fault_model(args, plan) }
     }
 }

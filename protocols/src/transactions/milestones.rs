@@ -2,7 +2,7 @@
 
 use shaketable_sim::node::Milestone;
 
-use crate::raft::RAFT;
+use crate::raft;
 use crate::shared::tables::{joined, milestones};
 
 milestones! {
@@ -24,4 +24,4 @@ milestones! {
 }
 
 /// Those of the nodes: with what happens inside of their groups.
-pub(super) const OF_NODES: &[Milestone] = joined!(Milestone: ALL, RAFT.milestones);
+pub(super) const OF_NODES: &[Milestone] = joined!(Milestone: ALL, raft::milestones::ALL);

@@ -32,18 +32,16 @@ use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::time::Instant;
 
-#[doc(hidden)]
 pub mod agent;
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 mod hunt;
 pub mod invariants;
 mod milestones;
 pub mod rules;
-#[doc(hidden)]
 pub mod store;
 
-pub use catalogue::{PARAMS, TRANSACTIONS, config};
+pub use catalogue::{PARAMS, config, descriptor};
 
 use crate::host::layer::{Call, Layer, LayerCtx};
 use crate::host::{self, Host};

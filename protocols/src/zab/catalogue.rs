@@ -7,14 +7,12 @@ use shaketable_sim::protocol::{Duty, Guarantee};
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS};
 use super::hunt;
-use super::invariants::PROPERTIES;
 use super::{Zab, milestones};
 use crate::shared::coordination::Agents;
 use crate::shared::tables::protocol;
 
 protocol! {
-    /// Zab, as scenarios see it.
-    ZAB = "zab",
+    name: "zab",
     doc: "Zab: ZooKeeper's atomic broadcast, with observers, sessions and watches (Junqueira et al. 2011; Hunt et al. 2010)",
     tolerates: "fewer than half of the servers down, partitioned or with a lost or corrupted disk (except corruption \
                 of the newest record); any fault on observers and on all but one agent; any message loss and delay, \

@@ -28,7 +28,7 @@ use shaketable_sim::spec::any::{Any, Op};
 
 mod agent;
 pub mod bugs;
-pub(crate) mod catalogue;
+mod catalogue;
 mod config;
 mod content;
 mod history;
@@ -42,7 +42,7 @@ mod server;
 mod tree;
 mod types;
 
-pub use catalogue::ZAB;
+pub use catalogue::descriptor;
 pub use config::{Config, PARAMS};
 pub use types::{Epoch, Rank, Stage, Vote, Zxid};
 

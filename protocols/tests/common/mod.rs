@@ -1,6 +1,5 @@
 //! Plans made in code, from the same tables as scenario files.
 
-use shaketable_protocols::Protocol;
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
@@ -8,9 +7,10 @@ use shaketable_sim::plan::{
     CHECK, CLIENTS, CLOCK, CheckPlan, ClientPlan, ClockPlan, DISK, DiskPlan, Heal, LIMITS, Limits, NETWORK,
     NetworkPlan, Plan,
 };
+use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Coverage, Run, Verdict};
-use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::workload::WORKLOADS;
 
@@ -73,22 +73,21 @@ pub(crate) fn target(text: &str) -> Value {
 }
 
 /// Returns a protocol's default parameters with some changes.
-pub(crate) fn args(protocol: &Protocol, changes: &[(&'static str, Value)]) -> Args {
+pub(crate) fn args(protocol: &ProtocolType, changes: &[(&'static str, Value)]) -> Args {
     let mut args = Args::defaults(protocol.params);
     changes.iter().for_each(|(name, value)| args.set(name, value.clone()));
     args
 }
 
 /// Runs a protocol, either the correct one or one with this planted bug.
-pub(crate) fn run(protocol: &Protocol, plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<Any> {
-    let named = |name: &str| protocol.bugs.iter().find(|bug| bug.name == name).expect("a bug of that name");
+pub(crate) fn run(protocol: &ProtocolType, plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<AnyService> {
     assert_eq!((protocol.check)(args, plan), vec![]);
-    (protocol.run)(plan, args, bug.map(named), Seed(seed), None)
+    protocol.run_plan(plan, args, bug, Seed(seed))
 }
 
 /// Counts the seeds, out of twelve, with which a bug violates the property that must catch it. The
 /// correct protocol must pass with all of them.
-pub(crate) fn seeds_that_catch(bug: &str, protocol: &Protocol, plan: &Plan, args: &Args) -> usize {
+pub(crate) fn seeds_that_catch(bug: &str, protocol: &ProtocolType, plan: &Plan, args: &Args) -> usize {
     let expected = protocol.bugs.iter().find(|known| known.name == bug).expect("a bug of that name").caught_by;
     let catches = |seed: &u64| {
         assert_eq!(run(protocol, plan, args, None, *seed).verdict, Verdict::Pass, "correct, seed {seed}");
@@ -100,7 +99,7 @@ pub(crate) fn seeds_that_catch(bug: &str, protocol: &Protocol, plan: &Plan, args
 
 /// Runs a protocol with many seeds, each of which draws its own plan and parameters. All runs must
 /// pass. Returns their coverage.
-pub(crate) fn survives(protocol: &Protocol, seeds: u64, swarm: impl Fn(u64) -> (Plan, Args)) -> Coverage {
+pub(crate) fn survives(protocol: &ProtocolType, seeds: u64, swarm: impl Fn(u64) -> (Plan, Args)) -> Coverage {
     let mut reached = Coverage::default();
     for seed in 0..seeds {
         let (plan, args) = swarm(seed);

@@ -7,7 +7,7 @@
 use shaketable_protocols::files::bugs::{Planted, planted};
 use shaketable_protocols::files::names::{Directory, Names, Versions};
 use shaketable_protocols::files::types::{self, Chunk, Stamp, Version};
-use shaketable_protocols::files::{Config, FILES, FileSystem, Part, config};
+use shaketable_protocols::files::{Config, FileSystem, Part, config};
 use shaketable_protocols::host::Msg;
 use shaketable_protocols::host::journal::Record;
 use shaketable_sim::id::Key;
@@ -36,7 +36,7 @@ impl Spoken for FileSystem {
     }
 
     fn records(_: &[(String, String)]) -> Result<Vec<Self::Record>, String> {
-        Err(format!("no script writes to the disks of {} before they boot", FILES.name))
+        Err("no script writes to the disks of files before they boot".to_owned())
     }
 
     fn state(&self) -> String {

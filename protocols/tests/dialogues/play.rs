@@ -1,6 +1,7 @@
 //! Runs a script with each of its protocols, and writes the transcripts.
 
 use std::fmt::Write;
+use std::sync::LazyLock;
 
 use shaketable_protocols::commitment::AtomicCommit;
 use shaketable_protocols::dynamo::Dynamo;
@@ -14,10 +15,11 @@ use shaketable_protocols::shards::Shards;
 use shaketable_protocols::synod::Synod;
 use shaketable_protocols::transactions::Transactions;
 use shaketable_protocols::zab::Zab;
-use shaketable_protocols::{Bug, CATALOGUE, Protocol};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, parse_table};
+use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::protocol::internal::Bug;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::any::Any;
 
@@ -63,6 +65,12 @@ enum Way<'a> {
     Broken(&'a str),
 }
 
+/// Returns the protocols that have scripts: all but the data pipelines.
+pub(crate) fn protocols() -> impl Iterator<Item = &'static ProtocolType> {
+    static ALL: LazyLock<Vec<ProtocolType>> = LazyLock::new(shaketable_protocols::all);
+    ALL.iter().filter(|protocol| protocol.workloads.is_empty())
+}
+
 /// Runs a script once for each of its protocols.
 ///
 /// # Errors
@@ -80,7 +88,7 @@ pub(crate) fn play(script: &str) -> Result<Vec<Played>, String> {
 fn play_as(name: &str, boot: &Boot, number: usize, lines: &[Line<'_>]) -> Result<Played, String> {
     let at_boot = |why| format!("line {number}: {why}");
     let (family, way) = name.split_once('/').map_or((name, None), |(family, way)| (family, Some(way)));
-    let protocol = CATALOGUE.iter().find(|protocol| protocol.name == family);
+    let protocol = protocols().find(|protocol| protocol.name == family);
     let protocol = protocol.ok_or_else(|| at_boot(format!("there is no protocol `{family}`")))?;
     let args = args(protocol, &boot.params).map_err(at_boot)?;
     let way = way.map_or(Ok(Way::Right), |way| way_of(protocol, way)).map_err(at_boot)?;
@@ -121,7 +129,7 @@ fn play_as(name: &str, boot: &Boot, number: usize, lines: &[Line<'_>]) -> Result
 }
 
 /// Parses the variant after a protocol's name on a `boot` line.
-fn way_of<'a>(protocol: &Protocol, way: &'a str) -> Result<Way<'a>, String> {
+fn way_of<'a>(protocol: &'static ProtocolType, way: &'a str) -> Result<Way<'a>, String> {
     if let Some(rule) = way.strip_prefix("without:") {
         return Ok(Way::Broken(rule));
     }
@@ -249,7 +257,7 @@ fn order<N: Spoken>(cluster: &mut Cluster<N>, command: &Command) -> Result<(), S
 
 /// Returns the protocol's parameters: those of the `boot` line, and the defaults of the others. A
 /// parameter inside a table has a dot in its name: `versions.clock-bound=10ms`.
-fn args(protocol: &Protocol, params: &[(String, String)]) -> Result<Args, String> {
+fn args(protocol: &ProtocolType, params: &[(String, String)]) -> Result<Args, String> {
     let raw = |kind| Raw { at: 0..0, kind };
     let entry = |(key, value): &(String, String)| {
         let kind = value.parse().map_or_else(|_| RawKind::Text(value.clone()), RawKind::Int);

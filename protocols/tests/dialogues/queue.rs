@@ -5,7 +5,7 @@ use shaketable_protocols::host::journal::Record;
 use shaketable_protocols::queue::bugs::{Planted, planted};
 use shaketable_protocols::queue::machine::{Deliveries, State};
 use shaketable_protocols::queue::rules::Rules;
-use shaketable_protocols::queue::{Broker, Config, QUEUE, config};
+use shaketable_protocols::queue::{Broker, Config, config};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 
@@ -36,7 +36,7 @@ impl Spoken for Broker {
     }
 
     fn records(_: &[(String, String)]) -> Result<Vec<Self::Record>, String> {
-        Err(format!("no script writes to the disks of {} before they boot", QUEUE.name))
+        Err("no script writes to the disks of queue before they boot".to_owned())
     }
 
     fn state(&self) -> String {

@@ -5,7 +5,7 @@ use shaketable_protocols::host::Msg;
 use shaketable_protocols::host::journal::Record;
 use shaketable_protocols::registry::bugs::{Planted, planted};
 use shaketable_protocols::registry::machine::{Machine, State};
-use shaketable_protocols::registry::{Config, Part, REGISTRY, Registry, config, types};
+use shaketable_protocols::registry::{Config, Part, Registry, config, types};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 
@@ -31,7 +31,7 @@ impl Spoken for Registry {
     }
 
     fn records(_: &[(String, String)]) -> Result<Vec<Self::Record>, String> {
-        Err(format!("no script writes to the disks of {} before they boot", REGISTRY.name))
+        Err("no script writes to the disks of registry before they boot".to_owned())
     }
 
     fn state(&self) -> String {

@@ -9,7 +9,7 @@ use shaketable_protocols::raft::Raft;
 use shaketable_protocols::transactions::bugs::{Planted, planted};
 use shaketable_protocols::transactions::rules::{Age, Rules};
 use shaketable_protocols::transactions::store::{State, Store};
-use shaketable_protocols::transactions::{Config, TRANSACTIONS, Transactions, config};
+use shaketable_protocols::transactions::{Config, Transactions, config};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::list;
@@ -36,7 +36,7 @@ impl Spoken for Transactions {
     }
 
     fn records(_: &[(String, String)]) -> Result<Vec<Self::Record>, String> {
-        Err(format!("no script writes to the disks of {} before they boot", TRANSACTIONS.name))
+        Err("no script writes to the disks of transactions before they boot".to_owned())
     }
 
     fn state(&self) -> String {

@@ -4,7 +4,7 @@ use shaketable_protocols::paxos::ledger::SlotLog;
 use shaketable_protocols::paxos::types::{
     Ballot, HeartbeatRound, Msg, MsgOf, Record, RecordOf, Round, Slot, Timer, Value, Vote,
 };
-use shaketable_protocols::paxos::{Config, PAXOS, Paxos};
+use shaketable_protocols::paxos::{self, Config, Paxos};
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::node::{Recovered, Role, Stored};
 use shaketable_sim::param::{Args, Value as Setting};
@@ -44,7 +44,7 @@ impl Start {
     }
 
     pub(crate) fn boot(&self) -> Bench {
-        let mut args = Args::defaults(PAXOS.params);
+        let mut args = Args::defaults(paxos::config::PARAMS);
         args.set("elections", Setting::Choice("plain"));
         self.settings.iter().for_each(|(name, value)| args.set(name, value.clone()));
         let config = Config::from_args(&args, self.nodes).expect("the parameters fit together");

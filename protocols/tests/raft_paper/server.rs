@@ -5,7 +5,7 @@ use shaketable_protocols::raft::types::{
     AppendEntries, Appended, Durable, Entries, Entry, EntryId, LogIndex, Msg, MsgOf, Outcome, Payload, PieceOf, Record,
     RecordOf, RequestVote, Round, Snapshot, Term, Timer, Vote,
 };
-use shaketable_protocols::raft::{Config, RAFT, Raft};
+use shaketable_protocols::raft::{self, Config, Raft};
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::node::{EffectOf, Recovered, Role, Stored};
 use shaketable_sim::param::{Args, Value};
@@ -74,7 +74,7 @@ impl Start {
     }
 
     pub(crate) fn boot_from(&self, disk: Recovered<RecordOf<Counter>>) -> (Server, Effects) {
-        let mut args = Args::defaults(RAFT.params);
+        let mut args = Args::defaults(raft::config::PARAMS);
         args.set("elections", Value::Choice(self.elections));
         args.set("read", Value::Choice(self.read));
         args.set("batch", Value::Count(self.batch));

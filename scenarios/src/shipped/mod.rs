@@ -38,25 +38,15 @@ fn scenarios() -> ScenarioTexts {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_protocols::{CATALOGUE, Protocol};
+    use shaketable_protocols::raft;
     use shaketable_sim::spec::counter::Counter;
 
     use super::*;
-    use crate::testing::constants;
-
-    #[test]
-    fn the_catalogue_matches_the_descriptors() {
-        let descriptors = shaketable_protocols::all();
-        assert_eq!(descriptors.iter().filter(|protocol| protocol.workloads.is_empty()).count(), CATALOGUE.len());
-        for (descriptor, constant) in descriptors.iter().zip(CATALOGUE) {
-            assert_eq!((descriptor.name, &descriptor.properties[..]), (constant.name, constant.properties));
-        }
-    }
 
     #[test]
     fn an_own_workload_named_queue_hides_the_shipped_one() {
-        let custom = constants::protocol(&CATALOGUE[0])
-            .workload::<Counter>("queue", "mine", &[], |_| unreachable!("it is only registered"));
+        let custom =
+            raft::descriptor().workload::<Counter>("queue", "mine", &[], |_| unreachable!("it is only registered"));
         let tables = Program::new().protocol(custom).tables();
         let named = tables.workloads.iter().filter(|workload| workload.name == "queue");
         assert_eq!(named.map(|workload| workload.reads_answers()).collect::<Vec<_>>(), [true]);
@@ -64,15 +54,16 @@ mod tests {
 
     #[test]
     fn a_protocol_of_ones_own_replaces_a_shipped_one_of_its_name() {
-        static MINE: Protocol = Protocol { name: "queue", doc: "mine", ..shaketable_protocols::raft::RAFT };
-        let tables = shipped().protocol(constants::protocol(&MINE)).tables();
+        let mut mine = raft::descriptor();
+        (mine.name, mine.doc) = ("queue", "mine");
+        let tables = shipped().protocol(mine).tables();
         let named: Vec<&str> = tables.protocols.iter().filter(|one| one.name == "queue").map(|one| one.doc).collect();
         assert_eq!((named, tables.protocols.len()), (vec!["mine"], shaketable_protocols::all().len()));
     }
 
     #[test]
     fn an_own_workload_replaces_the_shipped_protocols_that_use_its_name() {
-        let custom = constants::protocol(&CATALOGUE[0])
+        let custom = raft::descriptor()
             .workload::<Counter>("word-count", "mine", &[], |_| unreachable!("it is only registered"));
         let tables = shipped().protocol(custom).tables();
         assert!(tables.protocols.iter().all(|protocol| protocol.name != "mapreduce"));

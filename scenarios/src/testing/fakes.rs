@@ -4,24 +4,24 @@
 use std::cell::Cell;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use serde_json::json;
-use shaketable_protocols::{Bug, Protocol};
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::protocol::Simulator;
 use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict, Violation};
 use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::Instant;
-use shaketable_sim::trace::Sink;
+use shaketable_sim::trace::TextSink;
+use shaketable_sim::world::{Continuation, Watch};
 
-use super::constants::protocol;
 use super::stand_ins::tolerates_all;
-use crate::registry::AnyService;
+use crate::registry::{Abort, AnyService, Bug, Diagnosis, Outcome, ProtocolType, Setting, WorkloadType};
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
@@ -29,7 +29,7 @@ use crate::sweep::confirmation::Observed;
 
 /// Returns tables with only the scripted protocol.
 pub(crate) fn tables() -> Tables {
-    Tables::new(FAKES.iter().map(protocol).collect(), Vec::new())
+    Tables::new(vec![fake()], Vec::new())
 }
 
 /// Returns a scenario of the scripted protocol. `rest` follows `protocol`, `nodes` and `duration`.
@@ -80,12 +80,18 @@ pub(crate) fn render(scenario: &Scenario, run: &Run<AnyService>, _: Observed) ->
     format!("# Seed {}.\nprotocol = \"{name}\"\n{}", run.seed, rest.split("[expect]").next().unwrap())
 }
 
-static FAKES: &[Protocol] = &[Protocol {
-    name: "fake",
-    doc: "does as it is told",
-    tolerates: "all",
-    notation: "numbers",
-    params: &[
+/// Returns a descriptor that tolerates all faults, and whose runs follow its parameters.
+pub(crate) fn scripted(name: &'static str, doc: &'static str, tolerates: &'static str) -> ProtocolType {
+    let mut protocol = ProtocolType::new(name, doc);
+    (protocol.tolerates, protocol.fault_model) = (tolerates, Arc::new(tolerates_all));
+    protocol.notation = "numbers";
+    protocol.simulator = Some(Box::new(Scripted));
+    protocol
+}
+
+fn fake() -> ProtocolType {
+    let mut fake = scripted("fake", "does as it is told", "all");
+    fake.params = &[
         Param {
             name: "wrong",
             shape: Shape::Text,
@@ -93,17 +99,47 @@ static FAKES: &[Protocol] = &[Protocol {
             doc: "`seed:what` for the wrong protocol; `*` is any seed",
         },
         Param { name: "right", shape: Shape::Text, default: EMPTY, doc: "the same for the right one" },
-    ],
-    properties: &[Property { name: "safety", doc: "nothing bad" }, Property { name: "order", doc: "nothing odd" }],
-    dials: &[],
-    messages: &[],
-    bears: tolerates_all,
-    milestones: &[],
-    bugs: &[Bug { name: "broken", doc: "is broken", source: "none", caught_by: "invariant/safety" }],
-    check: |_, _| Vec::new(),
-    run,
-    fork: |_, _, _, _, _, _| unreachable!("what it does is told by its seed alone: nothing of it can be drawn anew"),
-}];
+    ];
+    fake.properties =
+        vec![Property { name: "safety", doc: "nothing bad" }, Property { name: "order", doc: "nothing odd" }];
+    fake.bugs = vec![Bug { name: "broken", doc: "is broken", source: "none", caught_by: "invariant/safety" }];
+    fake
+}
+
+struct Scripted;
+
+impl Simulator for Scripted {
+    fn execute(
+        &self,
+        setting: &Setting<'_>,
+        _: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Outcome<AnyService> {
+        run(setting, trace)
+    }
+
+    fn fork(
+        &self,
+        _: &Setting<'_>,
+        _: Option<&dyn Watch>,
+        _: u64,
+        _: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
+    ) {
+        unreachable!("a scripted run has no randomness to draw again")
+    }
+
+    fn serves(&self, workload: &WorkloadType) -> bool {
+        workload.is_for::<Any>()
+    }
+
+    fn has_leases(&self, _: &Args, _: &Plan) -> bool {
+        false
+    }
+
+    fn is_connected(&self) -> bool {
+        false
+    }
+}
 
 const EMPTY: DefaultValue = DefaultValue::Value(Literal::Text(""));
 
@@ -120,7 +156,8 @@ thread_local! {
     static IS_ODD: Cell<bool> = const { Cell::new(false) };
 }
 
-fn run(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, mut trace: Option<Sink<'_>>) -> Run<Any> {
+fn run(setting: &Setting<'_>, mut trace: Option<TextSink<'_>>) -> Outcome<AnyService> {
+    let &Setting { plan, args, bug, seed, .. } = setting;
     let Some(Value::Text(script)) = args.get(if bug.is_some() { "wrong" } else { "right" }) else {
         unreachable!("it has a default")
     };
@@ -135,7 +172,7 @@ fn run(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, mut trac
     for id in 1..=events {
         assert!(what != "panic" || id < 5, "told to panic at seed {seed}");
         if let Some(sink) = &mut trace {
-            sink(json!({ "id": id, "t": id * 1_000, "state": if id < 11 { 0 } else { now } }));
+            sink(&json!({ "id": id, "t": id * 1_000, "state": if id < 11 { 0 } else { now } }).to_string());
         }
     }
     let digest = digest_of(&(seed.0, what, now));
@@ -143,7 +180,13 @@ fn run(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, mut trac
         let story = vec![format!("{property} is broken.")];
         Verdict::Violation(Violation::new("invariant", property, Instant::nanos(7), story))
     };
-    Run {
+    let abort = match what {
+        _ if events == plan.limits.events => None,
+        "compute" => Some(Abort::CannotSimulate),
+        "memory" => Some(Abort::OutOfMemory),
+        _ => None,
+    };
+    let run = Run {
         seed,
         verdict: match what {
             _ if events == plan.limits.events => Verdict::Inconclusive("out of events".to_owned()),
@@ -163,5 +206,6 @@ fn run(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, mut trac
         states: Vec::new(),
         coverage: Coverage { completed_ops: if what == "idle" { 0 } else { 10 }, events, ..Coverage::default() },
         history: Vec::new(),
-    }
+    };
+    Outcome { run, diagnosis: Diagnosis { abort, ..Diagnosis::default() } }
 }

@@ -1,6 +1,5 @@
 //! Test helpers: scripted protocols, a runner of fuzz targets and a schema validator.
 
-pub(crate) mod constants;
 pub(crate) mod fakes;
 pub(crate) mod fuzz;
 pub(crate) mod json_schema;

@@ -3,7 +3,6 @@
 
 use std::path::Path;
 
-use shaketable_protocols::{Bug, Protocol};
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::faults::{Action, FaultType};
 use shaketable_sim::node::Milestone;
@@ -12,10 +11,11 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::time::{Ppm, Span};
 
+use crate::registry::{Bug, ProtocolType};
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
-use crate::testing::constants::protocol;
+use crate::testing::fakes::scripted;
 
 /// Parses a scenario.
 pub(crate) fn read(text: &str, tables: &Tables) -> Scenario {
@@ -24,81 +24,61 @@ pub(crate) fn read(text: &str, tables: &Tables) -> Scenario {
 
 /// Returns tables with the stand-ins and the shipped workloads.
 pub(crate) fn tables() -> Tables {
-    Tables::new(PROTOCOLS.iter().map(protocol).collect(), FAULTS.iter().map(|kind| FaultType { ..*kind }).collect())
+    Tables::new(vec![raft(), paxos()], FAULTS.iter().map(|kind| FaultType { ..*kind }).collect())
 }
 
-static PROTOCOLS: &[Protocol] = &[
-    Protocol {
-        name: "raft",
-        doc: "a replicated log with one leader at a time (Ongaro and Ousterhout 2014)",
-        tolerates: "crashes of fewer than half of the nodes, with their disks intact",
-        notation: "numbers",
-        params: &[
-            Param {
-                name: "election-timeout",
-                shape: Shape::Spans,
-                default: DefaultValue::Value(Literal::Texts(&["150ms", "300ms"])),
-                doc: "how long a follower waits for a leader",
-            },
-            Param {
-                name: "heartbeat",
-                shape: Shape::Span,
-                default: DefaultValue::Value(Literal::Text("50ms")),
-                doc: "how often a leader shows itself",
-            },
-            Param {
-                name: "read",
-                shape: Shape::Choice(&[("log", "through the log"), ("read-index", "after a round of heartbeats")]),
-                default: DefaultValue::Value(Literal::Text("log")),
-                doc: "how reads are answered",
-            },
-            Param {
-                name: "learners",
-                shape: Shape::Target,
-                default: DefaultValue::Absent,
-                doc: "nodes that do not vote",
-            },
-        ],
-        properties: &[
-            Property { name: "election-safety", doc: "at most one leader a term (§5.2)" },
-            Property { name: "log-matching", doc: "equal entries have equal pasts (§5.3)" },
-        ],
-        dials: &[],
-        messages: &[],
-        bears: tolerates_all,
-        milestones: &[Milestone { name: "snapshots-installed", doc: "Snapshots that servers have installed." }],
-        bugs: &[Bug {
-            name: "forgets-vote",
-            doc: "does not write its vote to disk",
-            source: "§5.2",
-            caught_by: "invariant/election-safety",
-        }],
-        check: timeouts_fit,
-        run: |_, _, _, _, _| unreachable!("stand-ins do not run"),
-        fork: |_, _, _, _, _, _| unreachable!("stand-ins do not run"),
-    },
-    Protocol {
-        name: "paxos",
-        doc: "agreement on one value (Lamport 1998)",
-        tolerates: "crashes of fewer than half of the nodes",
-        notation: "numbers",
-        params: &[Param {
-            name: "retry",
+fn raft() -> ProtocolType {
+    const PARAMS: &[Param] = &[
+        Param {
+            name: "election-timeout",
+            shape: Shape::Spans,
+            default: DefaultValue::Value(Literal::Texts(&["150ms", "300ms"])),
+            doc: "how long a follower waits for a leader",
+        },
+        Param {
+            name: "heartbeat",
             shape: Shape::Span,
-            default: DefaultValue::Value(Literal::Text("100ms")),
-            doc: "how long a proposer waits before it tries again",
-        }],
-        properties: &[Property { name: "agreement", doc: "no two learners learn different values" }],
-        dials: &[],
-        messages: &[],
-        bears: tolerates_all,
-        milestones: &[],
-        bugs: &[],
-        check: |_, _| Vec::new(),
-        run: |_, _, _, _, _| unreachable!("stand-ins do not run"),
-        fork: |_, _, _, _, _, _| unreachable!("stand-ins do not run"),
-    },
-];
+            default: DefaultValue::Value(Literal::Text("50ms")),
+            doc: "how often a leader shows itself",
+        },
+        Param {
+            name: "read",
+            shape: Shape::Choice(&[("log", "through the log"), ("read-index", "after a round of heartbeats")]),
+            default: DefaultValue::Value(Literal::Text("log")),
+            doc: "how reads are answered",
+        },
+        Param { name: "learners", shape: Shape::Target, default: DefaultValue::Absent, doc: "nodes that do not vote" },
+    ];
+    let doc = "a replicated log with one leader at a time (Ongaro and Ousterhout 2014)";
+    let mut raft = scripted("raft", doc, "crashes of fewer than half of the nodes, with their disks intact");
+    raft.params = PARAMS;
+    raft.properties = vec![
+        Property { name: "election-safety", doc: "at most one leader a term (§5.2)" },
+        Property { name: "log-matching", doc: "equal entries have equal pasts (§5.3)" },
+    ];
+    raft.milestones = &[Milestone { name: "snapshots-installed", doc: "Snapshots that servers have installed." }];
+    raft.bugs = vec![Bug {
+        name: "forgets-vote",
+        doc: "does not write its vote to disk",
+        source: "§5.2",
+        caught_by: "invariant/election-safety",
+    }];
+    raft.check = Box::new(timeouts_fit);
+    raft
+}
+
+fn paxos() -> ProtocolType {
+    let mut paxos =
+        scripted("paxos", "agreement on one value (Lamport 1998)", "crashes of fewer than half of the nodes");
+    paxos.params = &[Param {
+        name: "retry",
+        shape: Shape::Span,
+        default: DefaultValue::Value(Literal::Text("100ms")),
+        doc: "how long a proposer waits before it tries again",
+    }];
+    paxos.properties = vec![Property { name: "agreement", doc: "no two learners learn different values" }];
+    paxos
+}
 
 /// Returns the fault model of the stand-ins: every fault that needs no knowledge of the protocol.
 pub(crate) fn tolerates_all(_: &Args, _: &Plan) -> FaultModel {

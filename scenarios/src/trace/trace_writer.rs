@@ -53,7 +53,7 @@ pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
         header["model"] = json!(scenario.workload.name); // Shipped operations need none.
     }
     let (drawn, names) = (scenario.drawn(seed), scenario.protocol.node_names);
-    for (kind, nodes) in drawn.protocol.node_kinds(drawn.setting(None, seed).args(), drawn.plan.nodes) {
+    for (kind, nodes) in drawn.protocol.node_kinds(drawn.setting(None, seed).args, drawn.plan.nodes) {
         header["node-kinds"][kind] = nodes.iter().map(|node| names.apply(&node.to_string())).collect();
     }
     if !names.0.is_empty() {

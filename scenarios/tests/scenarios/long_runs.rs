@@ -8,10 +8,10 @@ mod plans;
 use std::collections::BTreeSet;
 
 use plans::{args, every, heal, plan, run, target};
-use shaketable_protocols::{CATALOGUE, Protocol};
 use shaketable_sim::id::{ClientId, OpId};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::ProtocolType;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
@@ -19,8 +19,8 @@ use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::workload::WORKLOADS;
 
-fn protocol(name: &str) -> &'static Protocol {
-    CATALOGUE.iter().find(|protocol| protocol.name == name).expect("a built-in protocol")
+fn protocol(name: &str) -> ProtocolType {
+    shaketable_protocols::all().into_iter().find(|protocol| protocol.name == name).expect("a built-in protocol")
 }
 
 /// Returns a plan with a crash every two seconds, and a heal.
@@ -33,7 +33,7 @@ fn with_crashes(nodes: usize, seconds: u64, workload: &str) -> Plan {
 
 /// Asserts that both runs pass, and that the second allocates at most a fifth more per event.
 fn assert_linear_in(name: &str, plans: [Plan; 2]) {
-    let protocol = protocol(name);
+    let protocol = &protocol(name);
     let sync_reads = [("reads", Value::Choice("sync"))];
     let args = args(protocol, if name == "zab" { &sync_reads } else { &[] });
     let [short, long] = plans.map(|mut plan| {
@@ -86,7 +86,7 @@ fn the_registry_reads_without_copying_its_entries() {
 /// Agents that restart reload the lists, and then merge partial events into them.
 #[test]
 fn the_registry_sends_only_the_lists_that_were_used() {
-    let registry = protocol("registry");
+    let registry = &protocol("registry");
     let args = args(registry, &[("recipe", Value::Choice("cache"))]);
     let [minute, longer] = [60, 120].map(|seconds| {
         let mut plan = with_crashes(5, seconds, "lists");
@@ -106,7 +106,7 @@ fn the_registry_sends_only_the_lists_that_were_used() {
 
 #[test]
 fn a_large_object_makes_snapshots_rarer() {
-    let raft = protocol("raft");
+    let raft = &protocol("raft");
     let snapshots = |workload| {
         let run = run(raft, &plan(1, 600, workload), &args(raft, &[]), None, 1);
         assert_eq!(run.verdict, Verdict::Pass);

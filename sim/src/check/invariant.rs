@@ -314,15 +314,3 @@ impl<N: Node> Invariants<N> for NoInvariants {
         Ok(())
     }
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `InvariantViolation`")]
-pub type Breach = InvariantViolation;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `ConflictingEvent`")]
-pub type Earlier = ConflictingEvent;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `NodeEvent`")]
-pub type Sight = NodeEvent;

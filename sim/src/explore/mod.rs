@@ -206,9 +206,5 @@ where
     state
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `BoundedModel`")]
-pub type SmallWorld<N> = BoundedModel<N>;
-
 #[cfg(test)]
 mod tests;

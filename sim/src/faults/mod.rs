@@ -272,18 +272,3 @@ impl DiskTrouble {
         }
     }
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `MessageFilter`")]
-pub type About = MessageFilter;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `InjectedFault`")]
-pub type Applied = InjectedFault;
-
-#[doc(hidden)]
-pub use DiskAfterCrash as Keep;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `PlannedFault`")]
-pub type Planned = PlannedFault;

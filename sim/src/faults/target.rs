@@ -360,10 +360,6 @@ impl fmt::Display for Target {
     }
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `ClusterView`")]
-pub type View<'a> = ClusterView<'a>;
-
 #[cfg(test)]
 mod tests {
     use super::*;

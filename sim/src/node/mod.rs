@@ -271,9 +271,8 @@ pub trait Node: Sized + Clone + 'static {
     /// - A node whose log does not reach everything decided in the cluster may know only former
     ///   members: it returns none.
     /// - By default, all nodes are members for ever, and a majority of them is a quorum.
-    #[allow(deprecated)] // A node written against the old name is asked by it.
     fn voter_sets(&self, cluster: Cluster) -> Vec<VoterSet> {
-        self.electorates(cluster)
+        vec![VoterSet::majority(NodeId::all(cluster.nodes).collect())]
     }
 
     /// Returns whether another node is known to have the same voter sets, so that only one of them
@@ -281,13 +280,6 @@ pub trait Node: Sized + Clone + 'static {
     #[doc(hidden)]
     fn shares_voter_sets(&self, _: &Self) -> bool {
         false
-    }
-
-    /// Renamed to [`Node::voter_sets`], which returns this by default.
-    #[deprecated(note = "renamed to `voter_sets`")]
-    #[doc(hidden)]
-    fn electorates(&self, cluster: Cluster) -> Vec<VoterSet> {
-        vec![VoterSet::majority(NodeId::all(cluster.nodes).collect())]
     }
 
     /// Returns the nodes that hold a replica: all, by default. The others are excluded from an
@@ -420,7 +412,3 @@ pub struct LeaseReads {
     /// How long a lease lasts at most, on the clock of its holder.
     pub length: Span,
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `VoterSet`")]
-pub type Electorate = VoterSet;

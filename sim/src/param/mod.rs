@@ -318,6 +318,3 @@ impl fmt::Display for ParamError {
 }
 
 impl std::error::Error for ParamError {}
-
-#[doc(hidden)]
-pub use DefaultValue as Default;

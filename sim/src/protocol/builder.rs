@@ -24,7 +24,7 @@ use super::hosting::Hosting;
 use super::kinds::{Duty, Kind, Size};
 use super::recipe::{Recipe, WrapWorkload};
 use super::service::Service;
-use super::{FaultModel, ProtocolType};
+use super::{FaultModel, ProtocolType, Tolerates};
 
 /// A protocol whose servers are nodes of type `N`, as scenario files see it.
 ///
@@ -93,17 +93,12 @@ impl<N: Node<Service: Service>> Protocol<N> {
         doc: &'static str,
         configure: impl Fn(&Args, &Plan) -> N::Config + Send + Sync + 'static,
     ) -> Protocol<N> {
-        let mut about = ProtocolType::without_runner(name, doc)
-            .properties(<N::Invariants as Invariants<N>>::PROPERTIES)
-            .milestones(N::MILESTONES);
+        let mut about = ProtocolType::new(name, doc);
+        about.properties.extend(<N::Invariants as Invariants<N>>::PROPERTIES);
+        about.milestones = N::MILESTONES;
         about.after_heal = <N::Invariants as Invariants<N>>::AFTER_HEAL;
         let recipe = Recipe::new(NodeType::of::<N>(), Box::new(move |args, plan| Box::new(configure(args, plan))));
         Protocol { about, recipe: Box::new(recipe) }
-    }
-
-    #[doc(hidden)]
-    pub fn recipe(&self) -> &Recipe<N::Service> {
-        &self.recipe
     }
 
     /// Returns the descriptor of a protocol with hosted clients. `wrap` makes the workload of each
@@ -115,26 +110,23 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self.into()
     }
 
-    fn update(mut self, say: impl FnOnce(ProtocolType) -> ProtocolType) -> Self {
-        self.about = say(self.about);
-        self
-    }
-
     /// Sets the parameters that scenario files can have in the protocol's table. Mistakes there are
     /// reported like those in other tables.
     #[must_use]
-    pub fn params(self, params: &'static [Param]) -> Self {
-        self.update(|about| about.params(params))
+    pub fn params(mut self, params: &'static [Param]) -> Self {
+        self.about.params = params;
+        self
     }
 
     /// Sets a check for combinations of valid values. It returns each error with the name of its
     /// parameter.
     #[must_use]
     pub fn check(
-        self,
+        mut self,
         check: impl Fn(&Args, &Plan) -> Vec<(&'static str, ParamError)> + Send + Sync + 'static,
     ) -> Self {
-        self.update(|about| about.check(check))
+        self.about.check = Box::new(check);
+        self
     }
 
     /// Sets the faults that the protocol tolerates. Swarms and hunts inject no others, and lost
@@ -142,18 +134,15 @@ impl<N: Node<Service: Service>> Protocol<N> {
     /// sentence.
     #[must_use]
     pub fn fault_model(self, doc: &'static str, model: FaultModel) -> Self {
-        self.update(|about| {
-            let model = FaultModel { messages: about.messages, milestones: about.milestones, ..model };
-            about.fault_model(doc, move |_, _| model.clone())
-        })
-        .share_fault_model()
+        let model = FaultModel { messages: self.about.messages, milestones: self.about.milestones, ..model };
+        self.with_fault_model(doc, Arc::new(move |_, _| model.clone()))
     }
 
     /// Sets a fault model that depends on the parameters and the plan. The model is used as it is
     /// returned, so it must list the messages and milestones that swarms may aim at.
     #[must_use]
     pub fn fault_model_by(self, doc: &'static str, model: fn(&Args, &Plan) -> FaultModel) -> Self {
-        self.update(|about| about.fault_model(doc, model)).share_fault_model()
+        self.with_fault_model(doc, Arc::new(model))
     }
 
     /// Sets the faults beyond the fault model under which the protocol must stay safe all the same,
@@ -164,22 +153,25 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self
     }
 
-    fn share_fault_model(mut self) -> Self {
-        self.recipe.fault_model = Some(Arc::clone(&self.about.fault_model));
+    fn with_fault_model(mut self, doc: &'static str, model: Arc<Tolerates>) -> Self {
+        self.recipe.fault_model = Some(Arc::clone(&model));
+        (self.about.tolerates, self.about.fault_model) = (doc, model);
         self
     }
 
     /// Sets the kinds of messages, for faults that affect single ones. A scenario that misspells
     /// one of them is refused. Call this before [`fault_model`](Protocol::fault_model).
     #[must_use]
-    pub fn messages(self, kinds: &'static [&'static str]) -> Self {
-        self.update(|about| about.messages(kinds))
+    pub fn messages(mut self, kinds: &'static [&'static str]) -> Self {
+        self.about.messages = kinds;
+        self
     }
 
     /// Sets the parameters that a swarm may vary with each seed.
     #[must_use]
-    pub fn tunable(self, params: &'static [TunableParam]) -> Self {
-        self.update(|about| about.tunable(params))
+    pub fn tunable(mut self, params: &'static [TunableParam]) -> Self {
+        self.about.dials = params;
+        self
     }
 
     /// Declares that a process syncs its journal before it reads it, like a blocking `fsync` at
@@ -211,19 +203,24 @@ impl<N: Node<Service: Service>> Protocol<N> {
     /// Names parameters that a hunt must not sample, because other values waive a guarantee or
     /// claim one that the protocol does not have. Flags are never sampled.
     #[must_use]
-    pub fn fixed(self, params: &'static [&'static str]) -> Self {
-        self.update(|about| about.fixed(params))
+    pub fn fixed(mut self, params: &'static [&'static str]) -> Self {
+        self.about.fixed = params;
+        self
     }
 
     /// Describes the notation of traces, in a sentence.
     #[must_use]
-    pub fn notation(self, notation: &'static str) -> Self {
-        self.update(|about| about.notation(notation))
+    pub fn notation(mut self, notation: &'static str) -> Self {
+        self.about.notation = notation;
+        self
     }
 
     /// Adds a bug that can be planted: `protocol = "NAME/BUG"` runs nodes whose configuration
     /// `plant` has changed. `caught_by` is the signature of the violation that must show it, such
     /// as `linearizability` or `invariant/one-leader`.
+    ///
+    /// # Panics
+    /// If there is a bug with this name, or if no check finds such violations.
     #[must_use]
     pub fn bug(
         mut self,
@@ -233,7 +230,8 @@ impl<N: Node<Service: Service>> Protocol<N> {
         plant: impl Fn(&mut N::Config) + Send + Sync + 'static,
     ) -> Self {
         self.recipe.bugs.push((name, erase_edit(plant)));
-        self.update(|about| about.bug(name, doc, "", caught_by))
+        self.about.add_bug(name, doc, caught_by);
+        self
     }
 
     /// Cites the source of the bug that was added last: a paper's section or a bug report.
@@ -409,7 +407,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
     /// Like [`workload`](Protocol::workload).
     #[must_use]
     pub fn workload_by<E: Display, W: Workload<N::Service> + 'static>(
-        self,
+        mut self,
         name: &'static str,
         doc: &'static str,
         params: &'static [Param],
@@ -420,7 +418,8 @@ impl<N: Node<Service: Service>> Protocol<N> {
         RetOf<N>: FromStr,
     {
         let make = move |args: &Args| Box::new(make(args)) as Box<dyn Workload<N::Service>>;
-        self.update(|about| about.workload(name, doc, params, make))
+        self.about = self.about.workload(name, doc, params, make);
+        self
     }
 }
 

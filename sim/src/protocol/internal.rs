@@ -12,7 +12,6 @@ pub use super::crash_site::{CrashSite, SiteKind, SiteVisit};
 pub use super::hosting::{Hosting, Membership, NeededFor, Requirement, final_reads_start, initial_clock};
 pub use super::node_names::NodeNames;
 pub use super::programs::{CleanExit, FinalState, Outages, ProgramEvent, RunEnd, Standing, Symptom, Unfinished};
-pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};
 pub use super::workload::{WorkloadType, shipped_workloads};

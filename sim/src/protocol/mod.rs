@@ -1,7 +1,6 @@
 //! Protocol descriptors: how scenario files name, configure and run a protocol.
 //!
-//! [`ProtocolType`] is the descriptor. Built-in and custom protocols create it with the builder
-//! [`Protocol`], from a node type. A protocol that sets up its own runs implements [`Runner`].
+//! [`ProtocolType`] is the descriptor. The builder [`Protocol`] creates it from a node type.
 
 use std::borrow::Cow;
 use std::fmt::Display;
@@ -15,15 +14,15 @@ use crate::outcome::Outcome;
 use crate::param::{Args, Param, ParamError, Value};
 use crate::plan::guarantee::client_keys;
 use crate::plan::{CLIENTS, Plan};
+use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
 use crate::script::Scripted;
 use crate::spec::Spec;
 use crate::swarm::{FaultModel, TunableParam};
-use crate::trace::{Sink, TextSink};
+use crate::trace::{Sink, TextSink, json};
 use crate::workload::Workload;
 use crate::world::{Continuation, Watch};
 use internal::{AnyService, Bug, CHECKS, Line, Op, WorkloadType, refuse_common, shipped_workloads};
-use runner::AnyRunner;
 
 mod builder;
 #[allow(missing_docs)] // The undocumented items are exported only through `internal`.
@@ -44,11 +43,10 @@ pub(crate) mod kinds;
 mod modes;
 pub(crate) mod node_names;
 pub(crate) mod programs;
-#[allow(missing_docs)] // Exported only through `internal`.
 mod recipe;
-mod runner;
 #[allow(missing_docs)] // As above, except for `Service`.
 mod service;
+mod simulator;
 mod storage;
 #[cfg(test)]
 mod tests;
@@ -59,8 +57,8 @@ pub use builder::Protocol;
 pub use conditions::{ExtraFault, Guarantee};
 pub use kinds::Duty;
 pub use modes::Mode;
-pub use runner::{Runner, Setting};
 pub use service::Service;
+pub use simulator::{Setting, Simulator};
 
 /// The default of [`FaultModel`], in a sentence.
 const DEFAULT_FAULT_MODEL: &str = "any number of nodes temporarily down, paused or isolated, with their disks intact; any message loss, delay, \
@@ -70,85 +68,72 @@ type CheckObstacle = fn(&Args, &Plan) -> Option<String>;
 type Tolerates = dyn Fn(&Args, &Plan) -> FaultModel + Send + Sync;
 type Misfits = dyn Fn(&Args, &Plan) -> Vec<(&'static str, ParamError)> + Send + Sync;
 
-/// A protocol, as scenario files see it. [`Protocol`] makes one from a type of nodes. Use this type
-/// for a protocol that runs its worlds with a [`Runner`] of its own.
-///
-/// Everything but the name, the description and the runner has a default: no parameters, no bugs,
-/// and the [fault model](FaultModel) that most protocols promise.
+/// A protocol, as scenario files see it. [`Protocol`] makes one from a type of nodes.
 pub struct ProtocolType {
-    #[doc(hidden)]
+    /// The name in scenario files, which is also that of its table of parameters.
     pub name: &'static str,
-    #[doc(hidden)]
+    /// A description in one sentence.
     pub doc: &'static str,
-    #[doc(hidden)]
+    /// The fault model, in one sentence.
     pub tolerates: &'static str,
-    #[doc(hidden)]
+    /// The notation of its traces and reports, in one sentence.
     pub notation: &'static str,
-    #[doc(hidden)]
+    /// The parameters in its table.
     pub params: &'static [Param],
-    #[doc(hidden)]
+    /// The parameters that a swarm may vary.
     pub dials: &'static [TunableParam],
-    #[doc(hidden)]
+    /// The parameters that a hunt must not sample.
     pub fixed: &'static [&'static str],
-    #[doc(hidden)]
+    /// Whether it promises linearizability with any parameters.
     pub linearizable: bool,
-    #[doc(hidden)]
+    /// The types of its messages.
     pub messages: &'static [&'static str],
     /// Whether `messages` is known to be complete.
     pub lists_all_messages: bool,
-    #[doc(hidden)]
+    /// The names of its nodes, besides `n1`, `n2` and so on.
     pub node_names: node_names::NodeNames,
-    #[doc(hidden)]
+    /// The properties that it promises.
     pub properties: Vec<Property>,
     /// The names of the properties that are checked only after a heal.
-    #[doc(hidden)]
     pub after_heal: &'static [&'static str],
     /// Whether `convergence` is checked at the end of a run, which requires quiet time.
-    #[doc(hidden)]
     pub converges: bool,
     /// The protocol's defaults for keys of `[check]`.
-    #[doc(hidden)]
     pub check_defaults: Args,
-    #[doc(hidden)]
+    /// The steps of its nodes that a scenario can demand in `[expect] reach`.
     pub milestones: &'static [Milestone],
-    #[doc(hidden)]
+    /// The planted bugs.
     pub bugs: Vec<Bug>,
-    #[doc(hidden)]
+    /// Its own targets of faults, each with a description.
     pub targets: Vec<(&'static str, &'static str)>,
-    #[doc(hidden)]
+    /// The same for patterns with a number, such as `rack(N)`.
     pub numbered_targets: Vec<(&'static str, &'static str)>,
-    #[doc(hidden)]
+    /// The parameter that only seeds a hash function.
     pub seed_param: Option<&'static str>,
-    #[doc(hidden)]
+    /// The properties that some scenarios cannot check, each with a function that says why.
     pub check_obstacles: Vec<(&'static str, CheckObstacle)>,
-    #[doc(hidden)]
+    /// Its own workloads. The first is the default.
     pub workloads: Vec<WorkloadType>,
-    #[doc(hidden)]
+    /// The declarations that only generated runs use.
     pub hunt: internal::HuntProfile,
     /// Whether the builder was given no fault model.
     pub has_default_fault_model: bool,
     /// Whether clients run on machines of their own.
     pub hosted: bool,
+    /// Returns the faults that it tolerates, for its parameters and the plan of a run.
+    pub fault_model: Arc<Tolerates>,
+    /// Returns the contradictions between valid values, each with the name of its parameter.
+    pub check: Box<Misfits>,
+    /// Executes its runs. `None` until the builder has finished.
+    pub simulator: Option<Box<dyn Simulator>>,
     /// The targets that select among a node kind, such as `random(agent)`.
     selectors: Vec<String>,
     kinds: Vec<kinds::Kind>,
-    fault_model: Arc<Tolerates>,
-    check: Box<Misfits>,
-    /// `None` only inside the builder.
-    runner: Option<Box<dyn AnyRunner>>,
 }
 
 impl ProtocolType {
-    /// Creates a protocol. Scenario files call it `name`; `doc` describes it in a sentence.
-    pub fn new(name: &'static str, doc: &'static str, runner: impl Runner) -> ProtocolType {
-        ProtocolType { runner: Some(Box::new(runner)), ..ProtocolType::without_runner(name, doc) }
-    }
-
-    fn runner(&self) -> &dyn AnyRunner {
-        self.runner.as_deref().expect("the builder installs its runner")
-    }
-
-    fn without_runner(name: &'static str, doc: &'static str) -> ProtocolType {
+    /// Returns a descriptor with the defaults: no parameters, no bugs, and the usual fault model.
+    pub fn new(name: &'static str, doc: &'static str) -> ProtocolType {
         ProtocolType {
             name,
             doc,
@@ -179,100 +164,22 @@ impl ProtocolType {
             workloads: Vec::new(),
             fault_model: Arc::new(|_, _| FaultModel::default()),
             check: Box::new(|_, _| Vec::new()),
-            runner: None,
+            simulator: None,
         }
     }
 
-    /// Sets the parameters that scenario files can have in the protocol's table.
-    #[must_use]
-    pub fn params(mut self, params: &'static [Param]) -> Self {
-        self.params = params;
-        self
+    fn simulator(&self) -> &dyn Simulator {
+        self.simulator.as_deref().expect("the builder installs a simulator")
     }
 
-    /// Sets the faults that the protocol tolerates, for its parameters and the plan of a run. `doc`
-    /// describes them in a sentence.
-    #[must_use]
-    pub fn fault_model(
-        mut self,
-        doc: &'static str,
-        model: impl Fn(&Args, &Plan) -> FaultModel + Send + Sync + 'static,
-    ) -> Self {
-        self.tolerates = doc;
-        self.fault_model = Arc::new(model);
-        self
-    }
-
-    /// Sets a check for combinations of valid values. It returns each error with the name of its
-    /// parameter.
-    #[must_use]
-    pub fn check(
-        mut self,
-        check: impl Fn(&Args, &Plan) -> Vec<(&'static str, ParamError)> + Send + Sync + 'static,
-    ) -> Self {
-        self.check = Box::new(check);
-        self
-    }
-
-    /// Describes the notation of traces and reports, in a sentence.
-    #[must_use]
-    pub fn notation(mut self, notation: &'static str) -> Self {
-        self.notation = notation;
-        self
-    }
-
-    /// Sets the parameters that a swarm may vary with each seed.
-    #[must_use]
-    pub fn tunable(mut self, dials: &'static [TunableParam]) -> Self {
-        self.dials = dials;
-        self
-    }
-
-    /// Names parameters that a hunt must not sample, because other values waive a guarantee or
-    /// claim one that the protocol does not have. Flags are never sampled.
-    #[must_use]
-    pub fn fixed(mut self, params: &'static [&'static str]) -> Self {
-        self.fixed = params;
-        self
-    }
-
-    /// Sets the kinds of messages, for faults that affect single ones. A scenario that misspells
-    /// one of them is refused.
-    #[must_use]
-    pub fn messages(mut self, kinds: &'static [&'static str]) -> Self {
-        self.messages = kinds;
-        self
-    }
-
-    /// Adds properties that the protocol promises.
-    #[must_use]
-    pub fn properties(mut self, properties: &[Property]) -> Self {
-        self.properties.extend(properties);
-        self
-    }
-
-    /// Sets the milestones: events in nodes that a scenario can demand in `[expect] reach`.
-    #[must_use]
-    pub fn milestones(mut self, milestones: &'static [Milestone]) -> Self {
-        self.milestones = milestones;
-        self
-    }
-
-    /// Adds a bug that can be planted: its name, what it does wrong, where that is known from, and
-    /// the signature of the violation that shows it, such as `invariant/election-safety`.
-    ///
-    /// # Panics
-    /// If there is a bug with this name, or if no check finds such violations.
-    #[must_use]
-    pub fn bug(mut self, name: &'static str, doc: &'static str, source: &'static str, caught_by: &'static str) -> Self {
+    fn add_bug(&mut self, name: &'static str, doc: &'static str, caught_by: &'static str) {
         assert!(self.bugs.iter().all(|known| known.name != name), "duplicate bug `{name}` in `{}`", self.name);
         let check = caught_by.split('/').next().unwrap_or_default();
         assert!(
             CHECKS.iter().any(|(known, _)| *known == check),
             "the bug `{name}` expects the signature `{caught_by}`, which no check reports"
         );
-        self.bugs.push(Bug { name, doc, source, caught_by });
-        self
+        self.bugs.push(Bug { name, doc, source: "", caught_by });
     }
 
     /// Adds a workload for the service of the nodes. `make` creates it from its parameters in
@@ -304,7 +211,6 @@ impl ProtocolType {
     }
 
     /// Returns the first workload whose name another protocol uses for another service.
-    #[doc(hidden)]
     pub fn conflicting_workload(&self, other: &ProtocolType) -> Option<&'static str> {
         let differs =
             |own: &&WorkloadType| other.workloads.iter().any(|known| known.name == own.name && !known.asks_as(own));
@@ -312,13 +218,11 @@ impl ProtocolType {
     }
 
     /// Returns the names that the protocol gives its nodes, for targets of faults.
-    #[doc(hidden)]
     pub fn target_names(&self) -> impl Iterator<Item = &str> {
         self.targets.iter().map(|(name, _)| *name).chain(self.selectors.iter().map(String::as_str))
     }
 
     /// Returns whether a word is a numbered target, or selects among one: `random(rack(2))`.
-    #[doc(hidden)]
     pub fn has_numbered_target(&self, word: &str) -> bool {
         let name = kinds::parse_selector(word).map_or(word, |(_, name)| name);
         self.numbered_targets.iter().filter_map(|(pattern, _)| pattern.split_once('N')).any(|(start, end)| {
@@ -328,19 +232,16 @@ impl ProtocolType {
     }
 
     /// Returns the declared node kinds, each with its nodes in a cluster of this size.
-    #[doc(hidden)]
     pub fn node_kinds(&self, args: &Args, nodes: usize) -> Vec<(&'static str, Vec<crate::id::NodeId>)> {
         kinds::assign(&self.kinds, args, nodes).into_iter().map(|kind| (kind.name, kind.members)).collect()
     }
 
     /// Returns the faults that the protocol tolerates with these parameters.
-    #[doc(hidden)]
     pub fn tolerated_faults(&self, args: &Args, plan: &Plan) -> FaultModel {
         (self.fault_model)(args, plan)
     }
 
     /// Returns the errors in its parameters, or in a plan for it.
-    #[doc(hidden)]
     pub fn misfits(
         &self,
         args: &Args,
@@ -356,7 +257,7 @@ impl ProtocolType {
         }
         let mut misfits = (self.check)(args, &with_script(plan, script));
         if plan.faults.iter().any(|fault| is_redelivery(fault.kind))
-            && (plan.network.fifo || self.runner().is_connected())
+            && (plan.network.fifo || self.simulator().is_connected())
         {
             let error = ParamError::new(0..0, "`redeliver` would break the order of the messages on a link");
             misfits.push((
@@ -368,14 +269,12 @@ impl ProtocolType {
     }
 
     /// Returns whether its nodes serve the operations of this workload.
-    #[doc(hidden)]
     pub fn serves(&self, workload: &WorkloadType) -> bool {
-        self.runner().serves(workload)
+        self.simulator().serves(workload)
     }
 
     /// Returns the workload of a scenario that names none: the protocol's first own one, or else
     /// the usual default, or else the first shipped one that its nodes serve.
-    #[doc(hidden)]
     pub fn default_workload(&self) -> Option<&'static str> {
         let usual = Args::defaults(CLIENTS).text("workload").to_owned();
         let shipped = || shipped_workloads().iter();
@@ -385,19 +284,31 @@ impl ProtocolType {
     }
 
     /// Returns whether the nodes serve reads under a lease that a run can check.
-    #[doc(hidden)]
     pub fn has_leases(&self, args: &Args, plan: &Plan) -> bool {
-        self.runner().has_leases(args, plan)
+        self.simulator().has_leases(args, plan)
     }
 
-    /// Runs the protocol.
-    #[doc(hidden)]
+    /// Runs the protocol, and passes on the lines of its trace as JSON.
     pub fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
-        self.runner().run(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, trace)
+        match trace {
+            Some(sink) => self.execute(setting, None, Some(&mut |line| sink(json::parse(line)))).run,
+            None => self.execute(setting, None, None).run,
+        }
+    }
+
+    /// Runs a plan that a test or a benchmark has made in code, correct or with a planted bug.
+    ///
+    /// # Panics
+    /// If the bug or the plan's workload is unknown, or if the plan selects a level.
+    pub fn run_plan(&self, plan: &Plan, args: &Args, bug: Option<&str>, seed: Seed) -> Run<AnyService> {
+        let bug = bug.map(|name| self.bugs.iter().find(|bug| bug.name == name).expect("a bug of this protocol"));
+        let mut workloads = self.workloads.iter().chain(shipped_workloads());
+        let workload = workloads.find(|workload| workload.name == plan.clients.workload).expect("a known workload");
+        let check_level: internal::HistoryCheck = |_, _| panic!("only a scenario can select a level");
+        self.run(&Setting { plan, args, bug, seed, workload, script: None, check_level }, None)
     }
 
     /// Runs the protocol, and reports its progress.
-    #[doc(hidden)]
     pub fn execute(
         &self,
         setting: &Setting<'_>,
@@ -405,12 +316,11 @@ impl ProtocolType {
         trace: Option<TextSink<'_>>,
     ) -> Outcome<AnyService> {
         let plan = &with_script(setting.plan, setting.script);
-        self.runner().execute(&Setting { plan, ..*setting }, watch, trace)
+        self.simulator().execute(&Setting { plan, ..*setting }, watch, trace)
     }
 
     /// Runs the protocol until this many events have happened, and passes on a function that
     /// continues the run from there.
-    #[doc(hidden)]
     pub fn fork(
         &self,
         setting: &Setting<'_>,
@@ -421,7 +331,6 @@ impl ProtocolType {
     }
 
     /// Like `fork`, and reports the progress.
-    #[doc(hidden)]
     pub fn fork_watched(
         &self,
         setting: &Setting<'_>,
@@ -430,7 +339,7 @@ impl ProtocolType {
         then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
     ) {
         let plan = &with_script(setting.plan, setting.script);
-        self.runner().fork(&Setting { plan, ..*setting }, watch, events, then);
+        self.simulator().fork(&Setting { plan, ..*setting }, watch, events, then);
     }
 }
 

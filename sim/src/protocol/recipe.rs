@@ -1,4 +1,4 @@
-//! The [`Runner`] of a protocol that was described with the builder.
+//! The [`Simulator`] of a protocol that was described with the builder.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -7,17 +7,18 @@ use std::sync::Arc;
 use super::consensus::Enforcement;
 use super::hooks::{EditConfig, Hooks};
 use super::kinds::{self, Kind};
-use super::{Protocol, ProtocolType, Runner, Service, Setting, Tolerates};
+use super::service::{AnyService, untyped};
+use super::workload::WorkloadType;
+use super::{Protocol, ProtocolType, Service, Setting, Simulator, Tolerates};
 use crate::check::leaders::ELECTION_SAFETY;
 use crate::node::Node;
 use crate::outcome::Outcome;
 use crate::param::{Args, Value};
 use crate::plan::Plan;
-use crate::rng::Seed;
-use crate::run::{Checkpoint, Run};
+use crate::run::Checkpoint;
 use crate::spec::Spec;
 use crate::swarm::FaultModel;
-use crate::trace::{Sink, TextSink};
+use crate::trace::TextSink;
 use crate::workload::Workload;
 use crate::world::{Blueprint, Continuation, NodeType, Watch, isolation};
 
@@ -26,7 +27,7 @@ pub(super) type WrapWorkload<S> = dyn Fn(Box<dyn Workload<S>>, &Setting<'_>) -> 
 type WorkloadDefault = (&'static str, fn(&Args) -> Value);
 
 /// Builds the clusters of a protocol whose nodes serve `S`.
-pub struct Recipe<S: Spec> {
+pub(super) struct Recipe<S: Spec> {
     nodes: NodeType,
     configure: Box<Configure>,
     pub(super) bugs: Vec<(&'static str, Box<EditConfig>)>,
@@ -36,22 +37,6 @@ pub struct Recipe<S: Spec> {
     pub(super) fault_model: Option<Arc<Tolerates>>,
     pub(super) wrap_workload: Option<Box<WrapWorkload<S>>>,
     workload_defaults: Vec<WorkloadDefault>,
-}
-
-/// A [`Setting`] with its workload instantiated.
-pub struct Inputs<'a, S: Service> {
-    pub plan: &'a Plan,
-    pub args: &'a Args,
-    pub bug: Option<&'a str>,
-    pub seed: Seed,
-    pub workload: Box<dyn Workload<S>>,
-}
-
-impl<'a, S: Service> From<&Setting<'a>> for Inputs<'a, S> {
-    fn from(setting: &Setting<'a>) -> Self {
-        let &Setting { plan, args, seed, .. } = setting;
-        Inputs { plan, args, bug: setting.bug(), seed, workload: setting.workload() }
-    }
 }
 
 impl<N: Node<Service: Service>> Protocol<N> {
@@ -79,7 +64,7 @@ impl<S: Service> Recipe<S> {
         }
     }
 
-    /// Completes a descriptor with this runner.
+    /// Completes a descriptor with this simulator.
     #[inline(never)]
     pub(super) fn install(self, mut protocol: ProtocolType) -> ProtocolType {
         protocol.properties.extend(self.hooks.properties());
@@ -101,38 +86,22 @@ impl<S: Service> Recipe<S> {
         protocol.check = kinds::with_size_check(self.kinds.clone(), protocol.check);
         protocol.has_default_fault_model = self.fault_model.is_none();
         protocol.kinds.clone_from(&self.kinds);
-        protocol.runner = Some(Box::new(self));
+        protocol.simulator = Some(Box::new(self));
         protocol
     }
 
-    /// See [`Runner::run`].
-    pub fn run_with(&self, inputs: &Inputs<'_, S>, trace: Option<Sink<'_>>) -> Run<S> {
-        self.with_blueprint(inputs, |blueprint| blueprint.run(trace))
-    }
-
-    /// See [`Runner::fork`].
-    pub fn fork_with(
-        &self,
-        inputs: &Inputs<'_, S>,
-        events: u64,
-        then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>),
-    ) {
-        self.with_blueprint(inputs, |blueprint| blueprint.fork(events, then));
-    }
-
-    fn inputs<'a>(&self, setting: &Setting<'a>) -> Inputs<'a, S> {
-        let &Setting { plan, args, seed, .. } = setting;
-        let completed = with_defaults(plan, args, &self.workload_defaults);
+    fn workload(&self, setting: &Setting<'_>) -> Box<dyn Workload<S>> {
+        let completed = with_defaults(setting.plan, setting.args, &self.workload_defaults);
         let workload = Setting { plan: &completed, ..*setting }.workload();
-        let inputs = Inputs { plan, args, bug: setting.bug(), seed, workload };
         match &self.wrap_workload {
-            Some(wrap) => Inputs { workload: wrap(inputs.workload, setting), ..inputs },
-            None => inputs,
+            Some(wrap) => wrap(workload, setting),
+            None => workload,
         }
     }
 
-    fn with_blueprint<R>(&self, inputs: &Inputs<'_, S>, run: impl FnOnce(Blueprint<'_, S>) -> R) -> R {
-        let &Inputs { plan, args, bug, seed, ref workload } = inputs;
+    fn with_blueprint<R>(&self, setting: &Setting<'_>, run: impl FnOnce(Blueprint<'_, S>) -> R) -> R {
+        let &Setting { plan, args, seed, .. } = setting;
+        let (bug, workload) = (setting.bug.map(|bug| bug.name), self.workload(setting));
         // A configuration may have hash tables too.
         let config = isolation::isolate(&self.hooks, seed, None, |_| {
             let mut config = (self.configure)(args, plan);
@@ -150,7 +119,7 @@ impl<S: Service> Recipe<S> {
             config: &*config,
             hooks: &self.hooks,
             kinds,
-            workload: &**workload,
+            workload: &*workload,
             seed,
             watch: None,
         })
@@ -165,23 +134,32 @@ fn with_defaults<'a>(plan: &'a Plan, args: &Args, defaults: &[WorkloadDefault]) 
     completed
 }
 
-impl<S: Service> Runner for Recipe<S> {
-    type Service = S;
-
-    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<S> {
-        self.run_with(&self.inputs(setting), trace)
+impl<S: Service> Simulator for Recipe<S> {
+    fn execute(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Outcome<AnyService> {
+        let Outcome { run, diagnosis } =
+            self.with_blueprint(setting, |blueprint| blueprint.watched(watch).run_with_text(trace));
+        Outcome { run: untyped(run), diagnosis }
     }
 
-    fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<S> {
-        self.execute(setting, None, Some(trace)).run
+    fn fork(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
+    ) {
+        self.with_blueprint(setting, |blueprint| {
+            blueprint.watched(watch).fork(events, &mut |moment, rest| then(moment, &|seed| untyped(rest(seed))));
+        });
     }
 
-    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>)) {
-        self.fork_with(&self.inputs(setting), events, then);
-    }
-
-    fn execute(&self, setting: &Setting<'_>, watch: Option<&dyn Watch>, trace: Option<TextSink<'_>>) -> Outcome<S> {
-        self.with_blueprint(&self.inputs(setting), |blueprint| blueprint.watched(watch).run_with_text(trace))
+    fn serves(&self, workload: &WorkloadType) -> bool {
+        workload.is_for::<S>()
     }
 
     fn has_leases(&self, args: &Args, plan: &Plan) -> bool {
@@ -190,15 +168,5 @@ impl<S: Service> Runner for Recipe<S> {
 
     fn is_connected(&self) -> bool {
         self.nodes.is_connected
-    }
-
-    fn fork_watched(
-        &self,
-        setting: &Setting<'_>,
-        watch: Option<&dyn Watch>,
-        events: u64,
-        then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>),
-    ) {
-        self.with_blueprint(&self.inputs(setting), |blueprint| blueprint.watched(watch).fork(events, then));
     }
 }

@@ -2,23 +2,22 @@
 
 use std::panic::catch_unwind;
 
+use crate::check::invariant::NoInvariants;
 use crate::check::linearizable::{Budget, Linearizability, check};
 use crate::history::{History, Moment, Operation, Outcome};
-use crate::id::{ClientId, Key, NodeId, OpId};
+use crate::id::{ClientId, Key, NodeId, OpId, RequestId};
+use crate::node::{Ctx, NoMessage, Node, Recovered};
 use crate::param::{Args, Param, Value};
 use crate::rng::{Seed, Stream};
-use crate::run::{Checkpoint, Run};
 use crate::spec::any::{self, Any};
 use crate::spec::kv::Kv;
 use crate::spec::{Footprint, Spec};
 use crate::time::Instant;
-use crate::trace::Sink;
 use crate::workload::Workload;
-use crate::world::Continuation;
 use serde::{Deserialize, Serialize};
 
 use super::service::{AnyService, Op, untyped_history};
-use super::{Mode, ProtocolType, Runner, Service, Setting, shipped_workloads};
+use super::{Mode, Protocol, ProtocolType, Service, shipped_workloads};
 
 /// An account that never holds less than nothing.
 #[derive(Clone, Debug)]
@@ -180,31 +179,32 @@ fn a_shipped_workload_asks_nodes_of_one_member_for_the_same_as_nodes_of_all() {
     assert!(kv.is_for::<Kv>() && kv.is_for::<Any>() && !kv.is_for::<Account>());
 }
 
-/// A protocol of accounts whose worlds do not run in these tests.
-struct NeverRun;
+/// A server of accounts, which these tests only register.
+#[derive(Clone)]
+struct Teller;
 
-impl Runner for NeverRun {
+impl Node for Teller {
+    type Config = ();
+    type Msg = NoMessage;
+    type Timer = ();
+    type Record = ();
     type Service = Account;
+    type Invariants = NoInvariants;
 
-    fn run(&self, _: &Setting<'_>, _: Option<Sink<'_>>) -> Run<Account> {
-        unreachable!("it is only registered")
+    fn boot((): &(), _: Recovered<()>, _: &mut Ctx<'_, Self>) -> Self {
+        Teller
     }
 
-    fn fork(&self, _: &Setting<'_>, _: u64, _: &mut dyn FnMut(Checkpoint, Continuation<'_, Account>)) {
-        unreachable!("it is only registered")
-    }
+    fn on_request(&mut self, _: RequestId, _: Deal, _: &mut Ctx<'_, Self>) {}
 }
 
 fn accounts(workload: &'static str, params: &'static [Param]) -> ProtocolType {
-    let asks = |_: &Args| {
-        Box::new(|_: OpId, _: Option<&(Deal, Told)>, _: &mut Stream| Deal::Look(Key::at(0)))
-            as Box<dyn Workload<Account>>
-    };
-    ProtocolType::new("accounts", "accounts", NeverRun).workload(workload, "looks", params, asks)
+    let protocol = Protocol::<Teller>::new("accounts", "accounts", |_| ());
+    protocol.workload(workload, "looks", params, |_, _, _, _| Deal::Look(Key::at(0))).into()
 }
 
 #[test]
-fn whoever_runs_worlds_himself_has_workloads_of_his_own_too() {
+fn the_first_own_workload_is_the_default() {
     let accounts = accounts("looks", &[]);
     assert_eq!(accounts.default_workload(), Some("looks"));
     assert_eq!(accounts.workloads[0].read("look k2").expect("an operation").to_string(), "look k2");
@@ -225,7 +225,8 @@ fn names_that_mean_something_else_are_refused() {
 #[test]
 fn a_mode_may_name_only_what_its_protocol_has() {
     const BATCH: &[Param] = &[Param::count("batch", 1..=9, 1, "the batch size")];
-    let protocol = accounts("looks", &[]).params(BATCH).messages(&["Ping"]);
+    let mut protocol = accounts("looks", &[]);
+    (protocol.params, protocol.messages) = (BATCH, &["Ping"]);
     let valid = Mode::new("small").params(&[("batch", &["1", "2"])]).messages(&["Ping"]).faults(&["crash"]);
     assert_eq!(valid.validate(&protocol), Ok(()));
     for (mode, error) in [

@@ -140,7 +140,7 @@ impl WorkloadType {
 
     /// Returns whether nodes that serve `S` can serve it. Those that serve [`Any`] serve all
     /// shipped workloads.
-    pub(super) fn is_for<S: Spec>(&self) -> bool {
+    pub fn is_for<S: Spec>(&self) -> bool {
         let shipped = self.spec == TypeId::of::<Any>();
         self.spec == TypeId::of::<S>() || shipped && member::<S>() == Some(self.name)
     }

@@ -70,9 +70,6 @@ use crate::view::View;
 pub use crate::sessions::{Applied, Known, Service};
 pub use invariants::{AGREEMENT, LogInvariants, NO_RETREAT, QUORUM};
 pub use messages::{Answer, Packet};
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use progress::Change;
 use progress::LogEvent;
 pub use progress::Progress;
 pub use replica::{ReadId, Replica};

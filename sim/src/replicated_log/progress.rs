@@ -73,19 +73,3 @@ pub(super) enum LogEvent {
     /// The state is that of a snapshot up to this index.
     Restored(u64),
 }
-
-/// Something that has happened to the log of a node.
-#[deprecated(note = "the host no longer uses this type")]
-#[derive(Clone, Copy, Debug)]
-pub enum Change {
-    /// The node has started, and recovered its log up to this index.
-    Started(u64),
-    /// The entry with this index and term is durable.
-    Durable(u64, u64),
-    /// The entries from this index on are removed.
-    Removed(u64),
-    /// The entry with this index and term is applied, with a hash of its command.
-    Applied(u64, u64, u64),
-    /// The state is that of a snapshot up to this index.
-    Restored(u64),
-}

@@ -257,9 +257,3 @@ impl<S: Spec> Objects<S> {
         }
     }
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `unrecorded`")]
-pub mod unheard {
-    pub use crate::spec::unrecorded::{Op, Ret, UnrecordedResults as Unheard};
-}

@@ -175,11 +175,3 @@ fn fault(kind: &str, params: &[(&str, String)]) -> PlannedFault {
     let params: Vec<(&str, &str)> = params.iter().map(|(name, text)| (*name, text.as_str())).collect();
     PlannedFault::new(kind, &params).expect("a swarm draws faults that there are")
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `TunableParam`")]
-pub type Dial = TunableParam;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `FaultModel`")]
-pub type Tolerance = FaultModel;

@@ -21,9 +21,6 @@ mod keys;
 use generators::{FileMix, KvMix, Mix, Object, Proposals, Transactions};
 use keys::Keys;
 
-#[doc(hidden)]
-pub use self::NextRequest as Turn;
-
 /// Decides which operations clients invoke.
 pub trait Workload<S: Spec> {
     /// Returns the operation for `id`. `last` is the client's last operation that returned, with

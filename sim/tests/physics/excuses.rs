@@ -6,12 +6,11 @@ use shaketable_sim::id::{Key, NodeId, OpId};
 use shaketable_sim::node::{NoMessage, Recovered};
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::Protocol;
-use shaketable_sim::protocol::internal::Inputs;
+use shaketable_sim::protocol::{Protocol, ProtocolType};
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
+use shaketable_sim::spec::{Objects, Spec};
 use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
 use shaketable_sim::time::{Instant, Ppm, Span};
@@ -111,12 +110,12 @@ fn ignored_syncs() -> PlannedFault {
     fault("ignore-sync", &[("node", "n1")]).lasting(Span::secs(1), Span::secs(1))
 }
 
-fn signature(run: &Run<Counter>) -> String {
+fn signature<S: Spec>(run: &Run<S>) -> String {
     let Verdict::Violation(violation) = &run.verdict else { panic!("{}", run.verdict) };
     violation.signature()
 }
 
-fn excuse(run: Run<Counter>) -> String {
+fn excuse<S: Spec>(run: Run<S>) -> String {
     let Verdict::AssumptionExceeded(why) = run.verdict else { panic!("{}", run.verdict) };
     why
 }
@@ -147,11 +146,11 @@ fn a_lying_disk_excuses_only_if_it_has_lost_data() {
 #[test]
 fn a_wipe_excuses_only_beyond_a_declared_fault_model() {
     let wipe = fault("wipe", &[("node", "n1"), ("max-down", "any")]).at(Span::millis(500));
-    let plan = Plan { nodes: 1, ..plan(vec![wipe.lasting(Span::millis(5), Span::millis(5))]) };
+    let mut plan = Plan { nodes: 1, ..plan(vec![wipe.lasting(Span::millis(5), Span::millis(5))]) };
+    plan.clients.workload = "mixed";
     let run = |protocol: Protocol<Tasks<Service>>| {
-        let inputs =
-            Inputs { plan: &plan, args: &Args::default(), bug: None, seed: Seed(1), workload: Box::new(Mixed) };
-        protocol.recipe().run_with(&inputs, None)
+        let protocol = ProtocolType::from(protocol.workload_by("mixed", "additions and reads", &[], |_| Mixed));
+        protocol.run_plan(&plan, &Args::default(), None, Seed(1))
     };
     let protocol = || Protocol::new("service", "a counter", |_| Flaw::None);
     let declared = |disks| protocol().fault_model("lost disks", FaultModel::default().lost_disks(disks));

@@ -7,7 +7,7 @@ use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::time::Span;
 
 use super::{Config, MapReduce, Settings, bugs, jobs, messages, milestones, rules};
-use crate::files::{self, FILES};
+use crate::files;
 use crate::pipelines::{Errors, register, timing_errors};
 use crate::raft;
 use crate::shared::tables::joined;
@@ -32,7 +32,7 @@ const OWN: [Param; 4] = [
 static PARAMS: &[Param] =
     joined!(Param: &OWN, &[files::PARAMS[0], files::PARAMS[1], files::PARAMS[7], files::PARAMS[8], files::PARAMS[14]]);
 
-const MESSAGES: &[&str] = joined!(&str: messages::KINDS, FILES.messages);
+const MESSAGES: &[&str] = joined!(&str: messages::KINDS, files::swarm::MESSAGES);
 
 pub(crate) fn descriptor() -> ProtocolType {
     let doc =
@@ -62,7 +62,9 @@ pub(crate) fn descriptor() -> ProtocolType {
             jobs::PARAMS,
             jobs::next,
         );
-    register(protocol, bugs::BUGS, |config, rules| config.settings.rules = rules).milestones(milestones::ALL)
+    let mut protocol = register(protocol, bugs::BUGS, |config, rules| config.settings.rules = rules);
+    protocol.milestones = milestones::ALL;
+    protocol
 }
 
 /// Returns the parameters of the file system.
@@ -85,7 +87,7 @@ fn config(args: &Args) -> Config {
 }
 
 fn errors(args: &Args, plan: &Plan) -> Errors {
-    let mut errors = (FILES.check)(&of_files(args), plan);
+    let mut errors = files::contradictions(&of_files(args), plan);
     errors.retain(|(name, _)| *name != "workload");
     // A client waits for a whole job, which may have to restart, and gets half of the time.
     let job = Span::secs(1) + args.spans("task-duration").1.times(4) + args.span("task-timeout").times(4);
@@ -97,6 +99,6 @@ fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         for_ever: false,
         messages: MESSAGES,
         milestones: milestones::ALL,
-        ..(FILES.bears)(&of_files(args), plan)
+        ..files::swarm::fault_model(&of_files(args), plan)
     }
 }

@@ -9,8 +9,8 @@ use super::metadata::TopicConfig;
 use super::{Acks, Config, Part, Server, Settings, bugs, messages, milestones, rules};
 use crate::host::journal;
 use crate::pipelines::{Errors, register, timing_errors, workload};
+use crate::raft;
 use crate::raft::config::of_group;
-use crate::raft::{self, RAFT};
 use crate::shared::params::{error, optional_count, written_count};
 use crate::shared::tables::joined;
 
@@ -71,7 +71,7 @@ const OWN: [Param; 15] = [
 static PARAMS: &[Param] =
     joined!(Param: &OWN, &[raft::config::PARAMS[0], raft::config::PARAMS[1], raft::config::PARAMS[9]]);
 
-const MESSAGES: &[&str] = joined!(&str: messages::KINDS, RAFT.messages);
+const MESSAGES: &[&str] = joined!(&str: messages::KINDS, raft::swarm::MESSAGES);
 
 const TUNABLE: &[TunableParam] =
     &[TunableParam { param: "retention-records", values: &[Literal::Count(1), Literal::Count(8)] }];
@@ -120,8 +120,10 @@ pub(crate) fn descriptor() -> ProtocolType {
     )
     .syncs_at_boot()
     .model("log");
-    register(workload::with_workload(protocol), bugs::BUGS, |config, rules| config.layer.rules = rules)
-        .milestones(milestones::ALL)
+    let mut protocol =
+        register(workload::with_workload(protocol), bugs::BUGS, |config, rules| config.layer.rules = rules);
+    protocol.milestones = milestones::ALL;
+    protocol
 }
 
 fn config(args: &Args) -> Result<Config, Errors> {
@@ -173,7 +175,7 @@ fn errors(args: &Args, plan: &Plan) -> Errors {
 }
 
 fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
-    let raft = (RAFT.bears)(&of_group(args, args.count("controllers")), plan);
+    let raft = raft::swarm::fault_model(&of_group(args, args.count("controllers")), plan);
     FaultModel {
         disks: 0,
         for_ever: false,

@@ -3,7 +3,7 @@
 use shaketable_sim::node::Milestone;
 
 use super::machine::Change;
-use crate::raft::RAFT;
+use crate::raft;
 use crate::shared::tables::{joined, milestones};
 
 milestones! {
@@ -20,7 +20,7 @@ milestones! {
     ABORTED = "transactions-aborted", "Times the coordinator started to write the abort markers of a transaction.";
 }
 
-pub(super) const WITH_RAFT: &[Milestone] = joined!(Milestone: ALL, RAFT.milestones);
+pub(super) const WITH_RAFT: &[Milestone] = joined!(Milestone: ALL, raft::milestones::ALL);
 
 pub(super) fn of(change: Change) -> Milestone {
     match change {

@@ -12,7 +12,7 @@ use std::path::Path;
 
 use serde::{Serialize, Serializer};
 use serde_json::Value;
-use shaketable_protocols::{Bug, Protocol, raft, synod};
+use shaketable_protocols::{raft, synod};
 use shaketable_reports::{Faithful, Judgement, Replayed};
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
 use shaketable_sim::faults::{FAULTS, FaultType};
@@ -23,19 +23,15 @@ use shaketable_sim::node::{
     Recovered, VoterSet,
 };
 use shaketable_sim::param::Args;
-use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
 use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::trace::Sink;
-use shaketable_sim::workload::WORKLOADS;
-use shaketable_sim::world;
 
 use super::{read_cases, recorded};
 use crate::cases::replay::compare;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner};
+use crate::registry::{Protocol, ProtocolType};
 use crate::scenario::Scenario;
 use crate::scenario::tables::Tables;
 
@@ -274,39 +270,30 @@ impl<N: Node> Invariants<Reworked<N>> for Inner<N::Invariants> {
     }
 }
 
-/// Defines a function that runs a protocol with reworked nodes, with a planted bug or without.
+/// Returns a built-in protocol whose nodes are reworked, with the bugs in its rules.
 macro_rules! reworked {
-    ($name:ident, $protocol:ident, $node:ty, $rework:expr) => {
-        fn $name(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, trace: Option<Sink<'_>>) -> Run<Any> {
-            use $protocol::bugs::{Planted, planted};
-            let workload =
-                WORKLOADS.iter().find(|workload| workload.name == plan.clients.workload).expect("a workload");
-            let config = $protocol::Config::from_args(args).expect("right parameters");
-            let inner = match bug.map(|bug| planted(bug.name)) {
-                None => config,
-                Some(Some(Planted::Rules(rules))) => config.with_rules(rules),
-                Some(_) => unreachable!("these cases are of bugs in rules"),
-            };
-            let setup = Setup { inner, rework: $rework };
-            world::run::<Reworked<$node>>(plan, &setup, &*workload.of(&plan.clients), seed, trace)
+    ($protocol:ident, $node:ty, $rework:expr) => {{
+        use $protocol::bugs::{BUGS, Planted, planted};
+        let setup = |args: &Args| Setup { inner: $protocol::Config::from_args(args).expect("valid"), rework: $rework };
+        let mut reworked = Protocol::<Reworked<$node>>::new("reworked", "", setup)
+            .built_in()
+            .fault_model_by("", |args, plan| $protocol::descriptor().tolerated_faults(args, plan));
+        for bug in BUGS {
+            let Some(Planted::Rules(rules)) = planted(bug.name) else { continue };
+            reworked = reworked.bug(bug.name, bug.doc, bug.caught_by, move |setup| {
+                setup.inner = setup.inner.clone().with_rules(rules);
+            });
         }
-    };
+        let mut protocol = $protocol::descriptor();
+        protocol.simulator = ProtocolType::from(reworked).simulator;
+        protocol
+    }};
 }
 
-reworked!(raft_reworked, raft, raft::Raft<Any>, Rework::Harmless);
-reworked!(raft_renamed, raft, raft::Raft<Any>, Rework::Renames("AppendEntries"));
-reworked!(synod_reworked, synod, synod::Synod<Any>, Rework::Harmless);
-
-static HARMLESS: &[Protocol] =
-    &[Protocol { run: raft_reworked, ..raft::RAFT }, Protocol { run: synod_reworked, ..synod::SYNOD }];
-static RENAMED: &[Protocol] = &[Protocol { run: raft_renamed, ..raft::RAFT }];
-
 /// Returns the regression cases for planted bugs in the rules of these protocols.
-fn cases(protocols: &'static [Protocol]) -> Vec<Scenario> {
-    let tables = Tables::new(
-        protocols.iter().map(crate::testing::constants::protocol).collect(),
-        FAULTS.iter().map(|kind| FaultType { ..*kind }).collect(),
-    );
+fn cases(protocols: Vec<ProtocolType>) -> Vec<Scenario> {
+    let tables = Tables::new(protocols, FAULTS.iter().map(|kind| FaultType { ..*kind }).collect());
+    let protocols = tables.protocols;
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions");
     let mut files: Vec<_> =
         std::fs::read_dir(folder).expect("kept cases").map(|file| file.expect("a file").path()).collect();
@@ -338,7 +325,9 @@ fn faithful(replayed: &Replayed) -> &Faithful {
 #[test]
 fn a_case_still_fails_after_a_change_that_changes_nothing_and_everything_in_it_is_met_again() {
     let mut protocols = BTreeSet::new();
-    for case in cases(HARMLESS) {
+    let raft = reworked!(raft, raft::Raft<Any>, Rework::Harmless);
+    let synod = reworked!(synod, synod::Synod<Any>, Rework::Harmless);
+    for case in cases(vec![raft, synod]) {
         let (replayed, name) = (replay(&case), case.path.display());
         assert_ne!(replayed.digest, recorded(&case).digest, "{name}: the change has not changed anything");
         assert_eq!(replayed.judgement(), Judgement::StillFails, "{name}: {:?}", replayed.recorded);
@@ -347,12 +336,12 @@ fn a_case_still_fails_after_a_change_that_changes_nothing_and_everything_in_it_i
         assert_eq!(matches.messages.met, matches.messages.of, "{name}");
         protocols.insert(case.protocol.name);
     }
-    assert_eq!(protocols.len(), HARMLESS.len());
+    assert_eq!(protocols.len(), 2);
 }
 
 #[test]
 fn a_kind_of_message_with_another_name_leads_a_case_astray_and_that_is_said() {
-    for case in cases(RENAMED) {
+    for case in cases(vec![reworked!(raft, raft::Raft<Any>, Rework::Renames("AppendEntries"))]) {
         let replayed = replay(&case);
         if recorded(&case).meaning.iter().flat_map(|meaning| &meaning.messages).any(|line| line.kind == "AppendEntries")
         {

@@ -126,13 +126,9 @@ fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Propert
     // Random faults must not wait for a milestone that their run does not track.
     let milestones = &milestones
         [..milestones.len() - usize::from(milestones.last().is_some_and(|last| last.name == BETWEEN_READINGS))];
-    protocol.fault_model(FAULT_MODEL, move |args, plan| FaultModel {
-        leaders,
-        messages,
-        milestones,
-        commands,
-        ..fault_model(args, plan)
-    })
+    protocol.fault_model =
+        Arc::new(move |args, plan| FaultModel { leaders, messages, milestones, commands, ..fault_model(args, plan) });
+    protocol
 }
 
 /// Timeouts of real systems are about a second, and ten must fit into the time to recover.

@@ -3,24 +3,21 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use serde::Serialize;
-use shaketable_protocols::Protocol;
 use shaketable_reports::{Onset, Side, Turn};
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property};
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, Message, Node, Observation, Op, Recovered};
 use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::workload::WORKLOADS;
-use shaketable_sim::world;
 
 use super::*;
 use crate::execution::failure::has_signature;
 use crate::execution::runner::Budget;
+use crate::registry::Protocol;
 use crate::scale::scaled;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
-use crate::testing::stand_ins::tolerates_all;
 
 /// A node that ticks every millisecond and may have bad luck twice: after its first stage with a
 /// probability of 30%, and after the second with 80%. If both happened, it fails after the third.
@@ -102,33 +99,11 @@ impl Invariants<Gambler> for Standing {
     }
 }
 
-static GAMBLING: &[Protocol] = &[Protocol {
-    name: "gambling",
-    doc: "loses now and then",
-    tolerates: "nothing",
-    notation: "numbers",
-    params: &[],
-    properties: <Standing as Invariants<Gambler>>::PROPERTIES,
-    bears: tolerates_all,
-    dials: &[],
-    messages: &[],
-    milestones: &[],
-    bugs: &[],
-    check: |_, _| Vec::new(),
-    run: |plan, _, _, seed, trace| world::run::<Gambler>(plan, &stage(plan), &*nothing(plan), seed, trace),
-    fork: |plan, _, _, seed, events, then| {
-        world::fork::<Gambler>(plan, &stage(plan), &*nothing(plan), seed, events, then);
-    },
-}];
-
-fn nothing(plan: &shaketable_sim::plan::Plan) -> Box<dyn shaketable_sim::workload::Workload<Any>> {
-    WORKLOADS[0].of(&plan.clients)
-}
-
 /// Returns a failing run and the number of its last event.
 fn lost(stage: u64) -> (Scenario, Seed, u64) {
     let text = &format!("protocol = \"gambling\"\nnodes = 1\nduration = \"{}ms\"\n[clients]\nscript = []\n", 4 * stage);
-    let tables = Tables::new(GAMBLING.iter().map(crate::testing::constants::protocol).collect(), Vec::new());
+    let gambling = Protocol::<Gambler>::with_plan("gambling", "loses now and then", |_, plan| self::stage(plan));
+    let tables = Tables::new(vec![gambling.built_in().into()], Vec::new());
     let scenario = load(Path::new("gambling.toml"), text, &tables).map_err(|wrong| wrong.render(false)).unwrap();
     let subject = Subject { scenario: &scenario, side: Side::Own };
     let run = (0..100)

@@ -348,17 +348,3 @@ impl BudgetShare {
         }
     }
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `PartialResult`")]
-pub type Seen = PartialResult;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `ParallelCheck`")]
-pub type Shares<'h, S> = ParallelCheck<'h, S>;
-
-#[doc(hidden)]
-pub use ProofResult as Verdict;
-
-#[doc(hidden)]
-pub use OnlineVerdict as Watch;
