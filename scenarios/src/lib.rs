@@ -138,6 +138,7 @@ mod output;
 mod programs;
 mod scenario;
 mod search;
+mod stored;
 mod sweep;
 mod trace;
 

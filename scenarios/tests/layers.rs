@@ -24,6 +24,7 @@ const LAYERS: &[&str] = &[
     "trace",
     "execution",
     "scenario",
+    "stored",
     "programs",
     "runtime",
     "input",

@@ -48,9 +48,9 @@ pub struct Diagnosis {
     pub is_restored: bool,
     /// The evidence for the cause of a violation of programs.
     pub symptom: Option<Symptom>,
-    /// The text that distinguishes the violation from others with its signature. It follows from
-    /// the symptom and from control runs.
-    pub cause: Option<String>,
+    /// What distinguishes a violation of programs from others with its signature, in a type of
+    /// their runtime. It follows from the symptom and from control runs.
+    pub cause: Option<Arc<dyn Any + Send + Sync>>,
     /// The property that a fault outside the fault model has broken, if the run is excused.
     pub excused: Option<Box<ExcusedViolation>>,
     /// The clock faults that may explain a violation of programs.

@@ -41,11 +41,6 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
         file_system: FileSystem::Ext4,
         writeback: Span::secs(30),
         corrupts_by_file: false,
-        joins_mappings: true,
-        overcommits: true,
-        has_io_uring: true,
-        demangles_rust: true,
-        has_short_writes: true,
         observe: Observe { calls: setting("CALLS", 0)? == 1, ..Observe::default() },
         enosys: Vec::new(),
         limits: Limits {

@@ -47,18 +47,6 @@ pub struct Config {
     pub writeback: Span,
     /// Whether each file is equally likely to be corrupted, instead of each sector.
     pub corrupts_by_file: bool,
-    /// Whether `/proc/PID/maps` joins adjacent anonymous mappings, which a snapshot can keep apart.
-    pub joins_mappings: bool,
-    /// Whether guests see [`Limits::memory`] as the machine's memory, and untouched pages do not
-    /// count. Otherwise they see 8 GiB, and every writable private mapping counts.
-    pub overcommits: bool,
-    /// Whether the kernel has `io_uring`.
-    pub has_io_uring: bool,
-    /// Whether a preemption knows Rust's functions by their demangled names. The names select its
-    /// code and appear in its outputs, so they are part of a run.
-    pub demangles_rust: bool,
-    /// Whether a full disk writes the bytes that fit. Otherwise it refuses the whole write.
-    pub has_short_writes: bool,
     /// The optional outputs.
     pub observe: Observe,
     /// Unsupported system calls that fail with `ENOSYS` instead of stopping the machine.

@@ -38,15 +38,9 @@ pub struct Container {
     pub has_voidstar: bool,
     /// How the program and the jobs start.
     pub process: ProcessOptions,
-    /// Whether power losses and disk faults also affect the image's writable layer and shared
-    /// volumes.
-    pub models_all_storage: bool,
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
-    /// Whether an init process passes signals to the program, a new volume keeps the hard links of
-    /// the image, and a refused `chroot` counts as a missing feature.
-    pub is_as_measured: bool,
     /// Whether jobs report [`crate::Output::JobText`], and Ruby takes their output for a terminal.
     pub follows_progress: bool,
     /// The paths and the contents of further files.
@@ -58,12 +52,10 @@ pub struct Container {
 pub struct Project {
     /// Its canonical path. Machines never change it.
     pub directory: PathBuf,
-    /// Whether it stays read-only if the host cannot mount the layer. Otherwise that is an error.
-    pub is_optional: bool,
-    /// Whether its files keep the order of their times, and are also at their paths on the host.
-    pub is_as_on_host: bool,
-    /// Whether programs also start at that path, instead of in [`crate::SCENARIO`].
-    pub works_in_place: bool,
+    /// Whether a suite runs in it. Its files then keep the order of their times, and are also at
+    /// their paths on the host, where programs start. Otherwise it stays read-only if the host
+    /// cannot mount the layer.
+    pub is_of_suite: bool,
     /// The user's home directory, if that gets a writable layer too.
     pub home: Option<PathBuf>,
 }

@@ -46,7 +46,7 @@ pub use observe::{Access, AccessKind, Crash, CrashId, FailedCall, FailureCause, 
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 pub use waits::{BlockedCall, TcpConnection, TcpState, WaitingProcess, Waits};
 
-/// The version of the execution model. It increases whenever a change alters the runs of programs.
+/// The version of the execution model, which saved cases record. It says how to read them.
 pub const EXECUTION_MODEL: u64 = 7;
 
 /// The directory that survives a reboot.

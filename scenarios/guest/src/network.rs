@@ -21,7 +21,7 @@ pub struct Addressing {
     pub unpublished: Vec<Ipv4Addr>,
 }
 
-/// The network settings of a machine. The default is version 2 of the execution model.
+/// The network settings of a machine. Maelstrom nodes have the default.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NetworkOptions {
     /// Whether programs can open ICMP sockets.

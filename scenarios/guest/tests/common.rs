@@ -47,11 +47,6 @@ pub(crate) fn config(directory: &Path) -> Config {
         file_system: FileSystem::Ext4,
         writeback: Span::secs(30),
         corrupts_by_file: false,
-        joins_mappings: true,
-        overcommits: true,
-        has_io_uring: true,
-        demangles_rust: true,
-        has_short_writes: true,
         observe: Observe::default(),
         enosys: Vec::new(),
         limits: Limits {

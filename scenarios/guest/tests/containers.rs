@@ -121,7 +121,7 @@ impl<M: Machine + ?Sized> Node<M> {
 #[test]
 fn the_writable_layer_is_private_and_survives_a_power_loss() {
     let (mut node, show) = (Node::new(config(&[])), "cat /etc/passwd /tmp/* /var/run/app/* /data/seed; ls /dev/shm");
-    node.sh("echo new >/etc/passwd; echo a >/tmp/a; echo pid >/run/app/pid; rm /run/app/seed; : >/dev/shm/a");
+    node.sh("echo new >/etc/passwd; echo a >/tmp/a; echo pid >/run/app/pid; rm /run/app/seed; : >/dev/shm/a; sync");
     node.lose_power();
     assert_eq!(node.sh(show), "new, a, tmp/seed, pid, data/seed");
     assert_eq!(Node::new(config(&[])).sh(show), "etc/passwd, tmp/seed, run/app/seed, data/seed");

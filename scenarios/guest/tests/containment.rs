@@ -116,13 +116,6 @@ fn touched_memory_is_limited() {
 }
 
 #[test]
-fn the_older_execution_model_counts_reservations() {
-    let body = r#"for (int count = 0; count < 2; count++) CHECK("reserved", bad_address = malloc(700 << 20));"#;
-    let config = Config { overcommits: false, ..program("reserved", body) };
-    assert_eq!(output(config, 0), ["reserved: yes", "reserved: no"]);
-}
-
-#[test]
 fn a_busy_loop_is_named() {
     assert_stops(program("spin", "for (;;) {}"), "busy loop: thread `probe` of `probe` (process 2) has spun");
     let mut counting = program("count", "for (volatile unsigned long count = 1; count; count++) {}");

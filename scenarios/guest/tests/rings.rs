@@ -90,9 +90,6 @@ fn a_missing_feature_fails_as_in_an_older_kernel() {
         SHOW("plain", syscall(SYS_io_uring_setup, 1, (unsigned[30]){0}) > 0 ? 0 : -1);"#;
     let config = program("uring-missing", body);
     assert_eq!(output(config.clone(), 0), ["polling: -1 EPERM", "plain: 0"]);
-    for config in
-        [Config { has_io_uring: false, ..config.clone() }, Config { enosys: vec!["io_uring_setup".into()], ..config }]
-    {
-        assert_eq!(output(config, 0), ["polling: -1 ENOSYS", "plain: -1 ENOSYS"]);
-    }
+    let config = Config { enosys: vec!["io_uring_setup".into()], ..config };
+    assert_eq!(output(config, 0), ["polling: -1 ENOSYS", "plain: -1 ENOSYS"]);
 }

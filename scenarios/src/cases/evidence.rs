@@ -20,7 +20,8 @@ use crate::execution::run_once::Subject;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::{Abort, AnyService};
 use crate::runtime::Driver;
-use crate::runtime::requests::{RequestReport, SUITE, SuiteCause};
+use crate::runtime::cause::SuiteCause;
+use crate::runtime::requests::{RequestReport, SUITE};
 use crate::scenario::Scenario;
 
 pub(super) fn effective_faults(run: &Run<AnyService>) -> u64 {

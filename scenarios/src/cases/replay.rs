@@ -17,6 +17,7 @@ use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::registry::AnyService;
+use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
@@ -27,7 +28,7 @@ pub(crate) struct Comparison {
     pub(crate) replayed: Replayed,
     pub(crate) run: Run<AnyService>,
     /// The cause of its violation.
-    pub(crate) cause: Option<String>,
+    pub(crate) cause: Option<Cause>,
     /// The scenario of `run`, unless that is the case itself: a variation that has failed, or a
     /// shrunk case with its recovery bound.
     pub(crate) found: Option<Scenario>,
@@ -163,7 +164,9 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
         }
     };
     if conclusion == Conclusion::OtherFailure && is_new_failure && has_signature(&run, &recorded.signature) {
-        matches.amiss.push(format!("the cause is now: {}", cause.as_deref().unwrap_or("unknown")));
+        matches
+            .amiss
+            .push(format!("the cause is now: {}", cause.as_ref().map_or("unknown".to_owned(), Cause::to_string)));
         if !matches!(case.expect.verdict, Expected::Pass) {
             matches.parted.push(format!("if it is the same bug: {}", case.refresh_command("--accept cause ")));
         }

@@ -19,11 +19,10 @@ use super::variations::Variations;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::Cancelled;
+use crate::runtime::cause::{Cause, Occasion};
 use crate::runtime::executions::Purpose;
 use crate::runtime::races::{RaceTrial, all_trials, trials_like};
-use crate::runtime::requests::{
-    Occasion, RequestReport, RequestSite, SuiteCause, selects_request, short_digest, variant,
-};
+use crate::runtime::requests::{RequestReport, RequestSite, selects_request, short_digest, variant};
 
 /// Stands for the case's own test among the senders, because its name may change.
 const OWN_TEST: &str = "(this test)";
@@ -173,8 +172,8 @@ impl Variations<'_> {
     }
 
     /// Returns whether a cause is the recorded one, with a new name for its test or its request.
-    pub(super) fn is_renamed_cause(self, cause: &str) -> bool {
-        let Some((old, new)) = self.suite_cause().zip(SuiteCause::read(cause)) else {
+    pub(super) fn is_renamed_cause(self, cause: &Cause) -> bool {
+        let Some((old, new)) = self.suite_cause().zip(cause.in_suite().cloned()) else {
             return self.case.race().is_some()
                 && self.recorded.signature.starts_with("race/")
                 && self.present_requests().is_replaced;

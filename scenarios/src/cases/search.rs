@@ -12,7 +12,7 @@ use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::output::shell::quoted_word;
-use crate::runtime::requests::subject;
+use crate::runtime::cause::subject;
 use crate::scenario::Scenario;
 use crate::scenario::origin::reconnection;
 
@@ -68,7 +68,11 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
         has_queued |= matches!(observation, Observation::Passed(_))
             && Remark::all(RemarkClass::Gap, &next.run.coverage).iter().any(|gap| gap.kind == Remark::QUEUED_REQUESTS);
         if observation == Observation::Unclear && unclear_cause.is_none() {
-            unclear_cause = next.cause.clone().or_else(|| next.failure().map(|failure| failure.signature));
+            unclear_cause = next
+                .cause
+                .as_ref()
+                .map(ToString::to_string)
+                .or_else(|| next.failure().map(|failure| failure.signature));
         }
         if is_final(Some(observation)) || (observation == Observation::OtherFailure && attempt.failure().is_none()) {
             (attempt, varied) = (next, Some(scenario));

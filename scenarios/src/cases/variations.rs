@@ -27,9 +27,10 @@ use crate::execution::parallel::WorkItem;
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
+use crate::runtime::cause::SuiteCause;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::{Aim, SEARCH_SEEDS, targets};
-use crate::runtime::requests::{RequestReport, SUITE, SuiteCause, selects_request};
+use crate::runtime::requests::{RequestReport, SUITE, selects_request};
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
@@ -130,7 +131,7 @@ impl<'a> Variations<'a> {
     /// Returns the cause, if the recorded failure is that of a suite's test.
     pub(super) fn suite_cause(self) -> Option<SuiteCause> {
         let is_of_suite = [SUITE, TO_REVIEW].contains(&self.recorded.signature.as_str());
-        self.recorded.cause.as_deref().filter(|_| is_of_suite).and_then(SuiteCause::read)
+        self.recorded.cause.as_ref().filter(|_| is_of_suite)?.in_suite().cloned()
     }
 
     /// Returns whether a variation waits for a crash site that a fix may remove.

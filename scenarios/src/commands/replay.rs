@@ -193,7 +193,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         json.get_mut("exit").into_iter().for_each(|code| *code = exit.code().into());
         json["summary"] = summary.json();
         json["explanation"] = json!(recorded.as_ref().map(|run| explanation_json(&run.recording)));
-        json["cause"] = cause.clone().into();
+        json["cause"] = cause.as_ref().map(ToString::to_string).into();
         json["minimal-faults"] = scenario.has_minimal_faults(&run).into();
         if let Some(run) = recorded.as_ref().filter(|_| lists_suspects) {
             json["suspect-requests"] = suspects_json(&run.recording);

@@ -3,44 +3,42 @@
 use shaketable_sim::run::{Run, Verdict};
 
 use crate::registry::{AnyService, Outcome};
+use crate::runtime::cause::Cause;
 use crate::scenario::case_record::CaseRecord;
+use crate::stored::causes;
 
 /// What another run must have in common with a failing one to show the same failure. All crashes
 /// of programs have one signature, and so do all failures of a test command.
 #[derive(Clone, Debug)]
 pub(crate) struct FailureKey {
     pub(crate) signature: String,
-    cause: Option<String>,
-    /// Whether the cause is unknown, so that any counts.
-    accepts_any_cause: bool,
+    cause: Cause,
+    /// For a saved case: the execution model, which says how to read its cause.
+    model: Option<u64>,
 }
 
 impl FailureKey {
     /// Returns `None` for a verdict that is no violation.
-    pub(crate) fn new(verdict: &Verdict, cause: Option<&str>) -> Option<FailureKey> {
+    pub(crate) fn new(verdict: &Verdict, cause: Option<&Cause>) -> Option<FailureKey> {
         let Verdict::Violation(violation) = verdict else { return None };
-        Some(FailureKey { signature: violation.signature(), cause: cause.map(str::to_owned), accepts_any_cause: false })
+        Some(FailureKey { signature: violation.signature(), cause: cause.cloned().unwrap_or_default(), model: None })
     }
 
     /// Returns the failure of a saved case.
     pub(crate) fn recorded(record: &CaseRecord) -> FailureKey {
-        /// The execution model of the first release whose cases record their causes.
-        const MODEL_WITH_CAUSES: u64 = 3;
-        let CaseRecord { signature, cause, provenance, .. } = record;
-        let is_older = provenance.as_ref().is_none_or(|provenance| provenance.model < MODEL_WITH_CAUSES);
-        FailureKey {
-            signature: signature.clone(),
-            cause: cause.clone(),
-            accepts_any_cause: cause.is_none() && is_older,
-        }
+        let model = Some(record.provenance.as_ref().map_or(1, |provenance| provenance.model));
+        FailureKey { signature: record.signature.clone(), cause: record.cause.clone().unwrap_or_default(), model }
     }
 
     pub(crate) fn matches(&self, outcome: &Outcome<AnyService>) -> bool {
-        self.is_shown_by(&outcome.run, outcome.diagnosis.cause.as_deref())
+        self.is_shown_by(&outcome.run, Cause::of(&outcome.diagnosis))
     }
 
-    pub(crate) fn is_shown_by(&self, run: &Run<AnyService>, cause: Option<&str>) -> bool {
-        has_signature(run, &self.signature) && (self.accepts_any_cause || self.cause.as_deref() == cause)
+    pub(crate) fn is_shown_by(&self, run: &Run<AnyService>, cause: Option<&Cause>) -> bool {
+        let none = Cause::default();
+        let found = cause.unwrap_or(&none);
+        let is_former_form = |model| causes::is_former_form(model, &self.cause, found);
+        has_signature(run, &self.signature) && (self.cause.covers(found) || self.model.is_some_and(is_former_form))
     }
 }
 

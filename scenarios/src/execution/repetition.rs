@@ -13,6 +13,7 @@ use super::run_once::{Subject, is_panic};
 use super::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::output::terminal::tell;
 use crate::registry::{Abort, AnyService, Outcome};
+use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::Scenario;
@@ -35,7 +36,7 @@ pub(crate) struct Attempt {
     /// Whether it has missed a milestone that a pass requires, such as a response or an election.
     pub(crate) missed_requirement: bool,
     /// The cause of its violation, if the signature can have several.
-    pub(crate) cause: Option<String>,
+    pub(crate) cause: Option<Cause>,
     /// The violation that a fault outside the fault model excuses.
     pub(crate) excused: Option<Box<ExcusedViolation>>,
     pub(crate) restore: Restore,
@@ -61,7 +62,7 @@ impl From<Outcome<AnyService>> for Attempt {
             deterministic: true,
             abort,
             missed_requirement,
-            cause: diagnosis.cause,
+            cause: Cause::of(&diagnosis).cloned(),
             excused: diagnosis.excused,
             restore,
             waits: diagnosis.waits,
@@ -79,11 +80,11 @@ impl Attempt {
     }
 
     pub(crate) fn failure(&self) -> Option<FailureKey> {
-        FailureKey::new(&self.run.verdict, self.cause.as_deref())
+        FailureKey::new(&self.run.verdict, self.cause.as_ref())
     }
 
     pub(crate) fn shows(&self, failure: &FailureKey) -> bool {
-        failure.is_shown_by(&self.run, self.cause.as_deref())
+        failure.is_shown_by(&self.run, self.cause.as_ref())
     }
 
     /// Notes that a run from the start has had the same result.

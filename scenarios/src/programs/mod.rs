@@ -38,7 +38,6 @@ pub(crate) use {
     machine::{branch, observer, payloads, snapshots::Snapshots},
     prepare::{Needs, Prepared, prepare},
     runtime::Supervised,
-    spec::execution_model::{has_measured_containers, older_version},
     spec::program::MAX_CLIENTS,
     spec::redaction::Redaction,
     spec::start_date::StartDate,

@@ -58,7 +58,7 @@ pub(crate) fn prepare(
     let discovery = Cell::new(None);
     if needs.discovery {
         draft = draft.discover(&|program, args, plan, scope| {
-            discovery.set(program.shares_discovery().then(|| plan.clone()));
+            discovery.set(program.has_services().then(|| plan.clone()));
             discover(program, args, plan, scope)
         });
     }
@@ -92,7 +92,7 @@ pub(crate) fn prepare(
 }
 
 fn discover(program: &Arc<Program>, args: &Args, plan: &Plan, scope: Scope) -> Discovery {
-    let leaves_snapshot = program.shares_discovery() && snapshots::are_enabled();
+    let leaves_snapshot = program.has_services() && snapshots::are_enabled();
     let (program, args, plan) = (Arc::clone(program), args.clone(), plan.clone());
     // The first real run reports why a machine cannot be simulated.
     let job = move || startup::discover(&Config::new(&program, &args, &plan), scope).unwrap_or_default();

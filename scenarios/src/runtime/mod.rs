@@ -1,5 +1,6 @@
 //! The interface between scenarios and nodes that depend on the host, such as programs.
 
+pub(crate) mod cause;
 pub(crate) mod executions;
 pub(crate) mod fault_classes;
 pub(crate) mod identity;
@@ -59,7 +60,7 @@ pub(crate) struct RunControl<'a> {
     /// Whether the run is that of a saved case, whose failure other seeds have confirmed already.
     pub(crate) is_saved_case: bool,
     /// The cause that such a case records.
-    pub(crate) recorded_cause: Option<&'a str>,
+    pub(crate) recorded_cause: Option<&'a cause::Cause>,
 }
 
 /// The source of a scenario's operations.

@@ -12,6 +12,7 @@ use shaketable_verdicts::fix::{Doubt, FailureRate};
 
 use super::origin::{OriginRecord, Standing};
 use crate::registry::AnyService;
+use crate::runtime::cause::Cause;
 use crate::runtime::provenance::Provenance;
 
 /// The record of the run from which a case was saved.
@@ -25,8 +26,8 @@ pub(crate) struct CaseRecord {
     pub(crate) version: String,
     /// The violation's signature.
     pub(crate) signature: String,
-    /// The text that distinguishes failures of programs with one signature.
-    pub(crate) cause: Option<String>,
+    /// What distinguishes failures of programs with one signature.
+    pub(crate) cause: Option<Cause>,
     /// Whether experiments have shown that the failure needs each of its faults.
     pub(crate) has_minimal_faults: bool,
     /// The file of the original scenario, as given on the command line; `None` for cases older than

@@ -42,9 +42,6 @@ impl Embedded {
     }
 }
 
-/// The key of `[program]` whose default is [`Tables::execution_model`].
-pub(super) const EXECUTION_MODEL: &str = "execution-model";
-
 /// Everything that a scenario can name.
 #[derive(Clone, Copy)]
 pub(crate) struct Tables {
@@ -65,8 +62,6 @@ pub(crate) struct Tables {
     #[cfg_attr(not(feature = "programs"), allow(dead_code))]
     pub(crate) needs_discovery: bool,
     pub(crate) case_settings: CaseSettings,
-    /// The version of the execution model for a scenario that states none, if not the latest.
-    pub(crate) execution_model: Option<u64>,
 }
 
 impl Tables {
@@ -88,7 +83,6 @@ impl Tables {
             needs_client: true,
             needs_discovery: true,
             case_settings: CaseSettings::ByKind,
-            execution_model: None,
         }
     }
 
@@ -335,7 +329,7 @@ static RECORDED: &[Param] = &[
     optional(
         "execution-model",
         Shape::Count(1, 1_000_000),
-        "the version of the execution model of programs; 1 by default",
+        "the version of the execution model, which says how to read the cause; 1 by default",
     ),
     optional("cause", Shape::Text, "the message of a crash or a failed test, or the service that did not recover"),
     optional("minimal-faults", Shape::Flag, "whether experiments have shown that the failure needs each fault"),

@@ -12,6 +12,7 @@ use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::registry::{AnyService, Outcome};
+use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
 use crate::runtime::{Cancelled, RunCost};
@@ -23,7 +24,7 @@ use crate::scenario::tables::Tables;
 /// What the case of a run of programs records besides the run.
 #[derive(Default)]
 pub(crate) struct Observed {
-    pub(crate) cause: Option<String>,
+    pub(crate) cause: Option<Cause>,
     pub(crate) provenance: Option<Provenance>,
 }
 
@@ -116,7 +117,7 @@ pub(crate) fn execute_case(
         return Ok(None);
     }
     Runner::share_outputs(Subject::own(scenario), seed, &executed, outputs);
-    Ok(Some(Observed { cause: executed.outcome.diagnosis.cause, provenance: executed.provenance }))
+    Ok(Some(Observed { cause: Cause::of(&executed.outcome.diagnosis).cloned(), provenance: executed.provenance }))
 }
 
 /// Returns the part of a case that determines its run.

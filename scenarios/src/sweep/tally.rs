@@ -206,7 +206,8 @@ impl<'a> Tally<'a> {
             self.counts.caught.get_or_insert(seed);
         }
         let events = run.coverage.events;
-        let cause = self.scenario.protocol.hosted.then(|| attempt.cause.clone().unwrap_or_default());
+        let cause =
+            self.scenario.protocol.hosted.then(|| attempt.cause.as_ref().map(ToString::to_string).unwrap_or_default());
         let own: Causes =
             cause.map(|cause| (cause, CauseCount { seeds: 1, shortest: (events, seed) })).into_iter().collect();
         if let Some(known) = self.counts.violation_group(side, &signature) {

@@ -108,8 +108,8 @@ fn clients_back_off_while_only_reads_fail() {
 #[test]
 fn overtime_shows_its_progress_and_ends_on_a_signal() {
     let project = project("signal", WRITE, &format!("{FAILING_READ}; {READ}"));
-    // In version 6, clients keep their rate, so the run would take minutes.
-    let scenario = STORE.replace("100ms", "1ms").replace("[program]", "[program]\nexecution-model = 6");
+    // A whole day of requests would take minutes.
+    let scenario = format!("{STORE}[heal]\nextend-to = '24h'\n");
     file(&project.0, "s.toml", &scenario.replace("count = 2", "count = 1").replace("\"1s\"", "\"300ms\""));
     let stderr = File::create(project.0.join("stderr")).expect("a file");
     let stdout = File::create(project.0.join("stdout")).expect("a file");

@@ -111,12 +111,9 @@ fn a_service_may_exit_until_a_stated_time_or_until_its_neighbor_has_written_a_fi
     let writer =
         "groups.writer = { role = 'service', volumes = ['v:/v'], command = \"sh -c 'sleep 2; : >/v/a; sleep 999'\" }";
     let fifth = app("echo >>/v/n; test $(wc -l </v/n) = 5");
-    for (app, keys, code) in [
-        (&fifth, "", 3),
-        (&fifth, "discovery.ready-after = '2s'", 0),
-        (&fifth, "execution-model = 5", 0),
-        (&app("test -e /v/a"), writer, 0),
-    ] {
+    for (app, keys, code) in
+        [(&fifth, "", 3), (&fifth, "discovery.ready-after = '2s'", 0), (&app("test -e /v/a"), writer, 0)]
+    {
         services("waits", &format!("{app}\n{keys}")).expect(&["run", "s.toml", "--seed=0"], code);
     }
 }

@@ -21,7 +21,6 @@ tar -rf layer.tar --owner=0 --group=0 --mode=u+s -C root bin/elevated";
 
 const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\nduration = '20s'\n\
                         [program]\ncompose = 'compose.yaml'\nheal = false\ndiscovery.enabled = false\n";
-pub(super) const OLD_MODEL: &str = "execution-model = 2\n";
 const TERMINATE: &str = "[[fault]]\nterminate = { node = 'a', at = '1s', for = '15s' }\n";
 
 pub(super) struct App(pub(super) Project);
@@ -106,7 +105,6 @@ fn the_program_is_process_1() {
     let script = "echo $$ $PPID $(cat /proc/1/comm) $(ls /.dockerenv 2>&-). >/proc/1/fd/1";
     app.write(&[(script, "")], "").logs("1 0 sh /.dockerenv.");
     app.write(&[(script, "init: true")], "").logs("2 1 init /.dockerenv.");
-    app.write(&[(script, "")], OLD_MODEL).logs("2 1 init .");
     app.write(&[("exec init abort", "")], "").expect(&["run", "s.toml"], 1, "SIGABRT");
 
     let check = "healthcheck: {test: '[ $$PPID = 0 ] && [ $$(cat /proc/1/comm) = init ]'}";
@@ -121,8 +119,8 @@ fn standard_input_is_empty_unless_it_is_kept_open() {
     let app = App::new("stdin");
     let script = "echo reading; cat; cat /dev/stdin; echo done";
     app.write(&[(script, "tty: false")], "").logs("reading|done");
-    for (keys, lines) in [("stdin_open: true", ""), ("tty: true", ""), ("", OLD_MODEL)] {
-        assert_eq!(app.write(&[(script, keys)], lines).log(), "reading");
+    for keys in ["stdin_open: true", "tty: true"] {
+        assert_eq!(app.write(&[(script, keys)], "").log(), "reading");
     }
 }
 
@@ -145,16 +143,15 @@ fn a_stop_sends_the_signal_and_kills_after_the_grace_period() {
 #[test]
 fn a_restart_policy_replaces_restart() {
     let app = App::new("restart-policy");
-    for (code, policy, model, starts) in [
-        (1, "condition: none, max_attempts: 3", "", 1),
-        (0, "condition: on-failure", "", 1),
-        (1, "condition: on-failure, max_attempts: 2, window: 5s", "", 3),
-        (0, "max_attempts: 1", "", 2),
-        (0, "condition: any, max_attempts: 1, window: 1s, delay: 4s", "", 2),
-        (0, "condition: any, max_attempts: 1, window: 1s, delay: 4s", "execution-model = 6", 4),
+    for (code, policy, starts) in [
+        (1, "condition: none, max_attempts: 3", 1),
+        (0, "condition: on-failure", 1),
+        (1, "condition: on-failure, max_attempts: 2, window: 5s", 3),
+        (0, "max_attempts: 1", 2),
+        (0, "condition: any, max_attempts: 1, window: 1s, delay: 4s", 2),
     ] {
         let keys = format!("restart: always, deploy: {{restart_policy: {{{policy}}}}}");
-        let log = app.write(&[(&format!("echo up $$; sleep 2; exit {code}"), &keys)], model).log();
+        let log = app.write(&[(&format!("echo up $$; sleep 2; exit {code}"), &keys)], "").log();
         assert_eq!(log.split('|').filter(|line| *line == "up 1").count(), starts, "{policy}: {log}");
     }
 }
@@ -188,7 +185,6 @@ fn executables_grant_their_privileges() {
     let script = "init a; elevated b; init confine /bin/elevated c; init setcap /bin/init || echo denied";
     app.write(&[(script, "user: '5'")], "")
         .logs("a: user 5, kill 0, secure 0|b: user 0, kill 1, secure 1|c: user 5, kill 0, secure 0|denied");
-    app.write(&[(script, "user: '5'")], OLD_MODEL).logs("b: user 5");
     app.write(&[("init setcap /bin/init; init drop /bin/init a", "")], "").logs("a: user 5, kill 1, secure 1");
 }
 
@@ -200,7 +196,6 @@ fn runs_begin_after_the_image_was_built() {
         ("1970-01-01T00:00:00Z", "", "2025-01-01"),
         ("2027-12-31T23:59:00Z", "", "2028-01-02"),
         ("2028-02-28T20:00:00-08:00", "", "2028-03-01"),
-        ("2028-02-28T12:00:00Z", OLD_MODEL, "2025-01-01"),
         ("2028-02-28T12:00:00Z", "start-date = '2030-05-06'", "2030-05-06"),
         ("2028-02-29T01:00:00.123456789+02:00", "", "2028-02-29"),
     ] {

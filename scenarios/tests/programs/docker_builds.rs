@@ -250,8 +250,6 @@ fn an_empty_entry_point_or_command_keeps_the_cmd() {
         assert_has(&log, &["a | server", "b | wrapper", "b | /steps", "b | server"]);
         assert!(!log.contains("a | wrapper"), "{log}");
     }
-    file(&host.0.0, "app/s.toml", "protocol = 'program'\n[program]\ncompose = 'compose.yaml'\nexecution-model = 6");
-    assert_has(&host.expect("inspect --boot s.toml", 2), &["the command is empty"]);
     // An empty word is a command.
     file(&host.0.0, "app/compose.yaml", "services: {a: {build: ., entrypoint: ['']}}");
     assert_has(&host.expect("inspect --boot compose.yaml", 2), &["the command is empty"]);

@@ -6,7 +6,6 @@ use super::project::assert_has;
 use super::steps::{Services, fault};
 use crate::common::file;
 
-const MODEL_6: &str = "execution-model = 6\n";
 const HEALTHY_QUEUE: &str = "healthcheck: {test: [CMD, /stack, check, '-'], interval: 1s, retries: 10}";
 const AFTER_QUEUE: &str = "depends_on: {queue: {condition: service_healthy}}";
 
@@ -47,9 +46,8 @@ fn containers_share_a_clock_unless_the_scenario_states_a_skew() {
     let run = "run s.toml --seeds=0..6 --set=program.seeds-per-startup=1 --set=duration=3s";
     stack.write(&services, "").expect(run, 0);
     stack.0.expect("run compose.yaml --seeds=0..1", 0);
-    for lines in ["[clock]\noffset = ['-50ms', '+50ms']\n", MODEL_6] {
-        assert_has(&stack.write(&services, lines).expect(run, 1), &["the token is not yet valid"]);
-    }
+    let lines = "[clock]\noffset = ['-50ms', '+50ms']\n";
+    assert_has(&stack.write(&services, lines).expect(run, 1), &["the token is not yet valid"]);
 }
 
 #[test]
@@ -72,7 +70,6 @@ fn errors_after_the_heal_are_no_recovery() {
     let report = stack.restart_queue(("-", "rejoins"), "", 0);
     assert_has(&report, &["connections that must resume after the heal: worker to queue"]);
     assert!(!report.contains("to review"), "{report}");
-    stack.restart_queue(("-", "-"), MODEL_6, 0);
     stack.restart_queue(("-", "-"), "[program.discovery]\npolls = []\n", 0);
 }
 

@@ -7,7 +7,6 @@ use super::project::assert_has;
 use super::steps::{Services, fault};
 use crate::common::file;
 
-const MODEL_6: &str = "execution-model = 6\n";
 const IDLE: &str = "sleep 999";
 
 /// Returns how often a log has a line.
@@ -29,10 +28,8 @@ services:
   proxy: {image: ./proxy, command: /steps list /www sleep 999, volumes: ['static:/www:ro'], depends_on: [between]}
   between: {image: ./root, command: /steps sleep 999, depends_on: [web]}
   web: {image: ./web, command: /steps sleep 999, volumes: ['static:/www']}";
-    for (lines, expected) in [("", "/www has of-web."), (MODEL_6, "/www has of-proxy.")] {
-        file(&services.write(&[], lines).0, "compose.yaml", compose);
-        assert_eq!(services.log("proxy"), expected);
-    }
+    file(&services.write(&[], "").0, "compose.yaml", compose);
+    assert_eq!(services.log("proxy"), "/www has of-web.");
 }
 
 #[test]
@@ -41,11 +38,9 @@ fn a_new_volume_keeps_hard_links() {
     app.shell("ln root/app/of-image root/app/twin");
     let script =
         "test -e /app/old || echo old >/app/of-image; echo >/app/old; sync; echo twin $(cat /app/twin).; sleep 99";
-    for (lines, expected) in [("", "twin old."), (MODEL_6, "twin .")] {
-        let lines = format!("{lines}groups.a.image = './root'\n{}", fault("crash", "a", "1s"));
-        let log = app.write(&[(script, "volumes: [/app]")], &lines).log();
-        assert_eq!(count(&log, expected), 2, "{log}");
-    }
+    let lines = format!("groups.a.image = './root'\n{}", fault("crash", "a", "1s"));
+    let log = app.write(&[(script, "volumes: [/app]")], &lines).log();
+    assert_eq!(count(&log, "twin old."), 2, "{log}");
 }
 
 #[test]
@@ -54,12 +49,10 @@ fn init_passes_signals_to_the_program() {
     let reloads =
         "trap 'echo reload' HUP; (kill -KILL 1; kill -STOP 1; kill -HUP 1); kill -HUP 1; sleep 1; echo end; sleep 99";
     app.write(&[(reloads, "init: true")], "").logs("reload|reload|end");
-    app.write(&[(reloads, "init: true")], MODEL_6).logs("end");
 
     let stops = "echo up; test -e /old || (echo >/old; sleep 1; kill 1) & exec sleep 99";
     let service = [(stops, "init: true, restart: always")];
     assert_eq!(count(&app.write(&service, "").log(), "up"), 2);
-    assert_eq!(count(&app.write(&service, MODEL_6).log(), "up"), 1);
 }
 
 #[test]
@@ -69,7 +62,6 @@ fn a_start_up_that_needs_chroot_names_it() {
     for command in ["run s.toml", "inspect --boot s.toml"] {
         assert_has(&services.write(&needs, "").expect(command, 3), &["`steps` needs `chroot`, which Docker allows"]);
     }
-    services.write(&needs, MODEL_6).expect("run s.toml", 1);
     // Docker refuses it too.
     services.write(&[("proxy", "chroot /srv sleep 999", "user: '1000'")], "").expect("run s.toml", 1);
 }
@@ -83,26 +75,29 @@ fn delay_and_window_of_a_restart_policy_are_ignored() {
     let outage = fault("kill", "queue", "12s") + &fault("kill", "worker", "1s");
     let report = services.write(&both, &outage).expect("run s.toml", 1);
     assert_has(&report, &["after 3 restarts", "`delay` of `restart_policy` is ignored", "`window` of"]);
-    for lines in [MODEL_6, "groups.worker.restart-delay = '10s'\n"] {
-        services.write(&both, &format!("{lines}{outage}")).expect("run s.toml", 0);
-    }
+    let lines = "groups.worker.restart-delay = '10s'\n";
+    services.write(&both, &format!("{lines}{outage}")).expect("run s.toml", 0);
 }
 
 #[test]
-fn an_older_case_keeps_the_meaning_of_its_compose_file() {
+fn an_older_case_keeps_what_its_compose_file_implied() {
     let services = Services::new("older-case");
-    let policy = "deploy: {restart_policy: {condition: on-failure, delay: 3s, max_attempts: 1}}";
-    services.write(&[("worker", "sleep 12 exit 1", policy)], &format!("{MODEL_6}heal = false"));
+    let worker = [(
+        "worker",
+        "sleep 12 exit 1",
+        "deploy: {restart_policy: {condition: on-failure, delay: 3s, max_attempts: 1}}",
+    )];
+    // Version 6 implied these settings, so they are in the case and in the hashes of its origin.
+    services.write(&worker, "heal = false\ngroups.worker.restart-delay = '3s'\n[clock]\noffset = ['-50ms', '+50ms']");
     services.expect("regress add s.toml --seed=0 --runs=0 --name=old --set=duration=40s", 0);
-    // The origin of a released case has stated no version, so its fingerprint lacks that hash.
     let case = fs::read_to_string(services.0.join("scenarios/regressions/old.toml")).expect("a case");
-    let hash = "2766ff619c2adb54";
-    assert_has(&case, &[hash, "restart-delay"]);
-    let case = case.replacen(MODEL_6, "", 1).replace(&format!("{hash} "), "").replace(&format!(" {hash}"), "");
-    file(&services.0, "scenarios/regressions/old.toml", &case);
-    services.write(&[("worker", "sleep 12 exit 1", policy)], "heal = false");
-    let report = services.expect("regress run", 0);
-    assert!(report.contains("exactly") && !report.contains("changed"), "{report}");
+    file(&services.0, "scenarios/regressions/old.toml", &case.replace("execution-model = 7", "execution-model = 6"));
+    services.write(&worker, "heal = false");
+    for _ in 0..2 {
+        let report = services.expect("regress run", 0);
+        assert!(report.contains("exactly") && !report.contains("restart-delay"), "{report}");
+        services.expect("regress refresh --runs=0", 0);
+    }
 }
 
 #[test]
@@ -112,7 +107,6 @@ fn a_stop_resets_the_count_of_restarts() {
     let service = [(script, "restart: 'on-failure:1'")];
     let kill = fault("kill", "a", "1s");
     assert_eq!(count(&app.write(&service, &kill).log(), "up"), 4);
-    assert_eq!(count(&app.write(&service, &format!("{MODEL_6}{kill}")).log(), "up"), 3);
 }
 
 #[test]
@@ -124,7 +118,6 @@ fn a_restart_policy_runs_no_hooks() {
     };
     let exits_once = "once /old sleep 999";
     assert_eq!(hooks(exits_once, "always", ""), 1);
-    assert_eq!(hooks(exits_once, "always", MODEL_6), 2);
     // Compose itself starts a container that has no policy, or that it has stopped or replaced.
     for (kind, restart, expected) in [
         ("kill", "always", 1),

@@ -5,7 +5,6 @@ use super::project::assert_has;
 use super::steps::{Services, fault};
 use crate::common::file;
 
-const MODEL_6: &str = "execution-model = 6\n";
 const SERVER: &str = "serve 0.0.0.0";
 const AFTER_DB: &str = "depends_on: [db]";
 const SUBNET: &str = "default: {ipam: {config: [{subnet: 10.222.5.0/24}]}}";
@@ -45,7 +44,6 @@ fn addresses_come_from_the_declared_subnet() {
     let bridge = Bridge::new("subnet");
     let both = [("db", SERVER, "ports: ['8080:80']"), ("app", "sleep 0.1 try db", AFTER_DB)];
     assert_eq!(bridge.write(SUBNET, &both, "").log("db"), "from 10.222.5.3");
-    assert_eq!(bridge.write(SUBNET, &both, MODEL_6).log("db"), "from 10.0.0.2");
     // A new address is in the subnet too, and tests come from the gateway.
     let lines = format!("test.after = 'root/bridge ask 8080'\n{}", fault("change-address", "app", "1s"));
     assert_eq!(bridge.write(SUBNET, &both, &lines).log("db"), "from 10.222.5.3|from 10.222.5.5|from 10.222.5.1");
@@ -104,7 +102,6 @@ fn eth0_has_one_address_and_a_gateway() {
     );
     let steps = "addresses - gateway -";
     assert_eq!(bridge.alone("", steps, ""), "10.0.0.1/255.255.0.0|via 10.0.255.254|10.0.255.254 flags 3");
-    assert_has(&bridge.alone("", steps, MODEL_6), &["|fd00::a00:1/", "|0.0.0.0 flags 1"]);
     assert_has(&bridge.alone("default: {enable_ipv6: true}", steps, ""), &["|fd00::a00:1/", "|via 10.0.255.254"]);
 }
 
@@ -113,19 +110,14 @@ fn localhost_has_both_families() {
     let bridge = Bridge::new("localhost");
     let steps = "lookup localhost spawn ::1 sleep 0.1 try localhost";
     assert_has(&bridge.alone("", steps, ""), &["::1|127.0.0.1|", "ok after 0s"]);
-    assert_eq!(bridge.alone("", steps, MODEL_6), "127.0.0.1|ECONNREFUSED after 0s");
 }
 
 #[test]
 fn a_published_port_accepts_while_its_container_runs() {
     let bridge = Bridge::new("proxy");
     let web = [("web", "sleep 3 serve 0.0.0.0", "ports: ['127.0.0.1:22110:80']")];
-    for (step, model, expected) in [
-        ("ask", "", "ok|ECONNREFUSED|ECONNRESET|ok"),
-        ("await", "", "EAGAIN|ECONNREFUSED|EOF|EAGAIN"),
-        ("ask", MODEL_6, "ok|ECONNREFUSED|ok"),
-    ] {
-        let lines = format!("{model}test.during = 'root/bridge sleep 3.2 {step} 22110'\n");
+    for (step, expected) in [("ask", "ok|ECONNREFUSED|ECONNRESET|ok"), ("await", "EAGAIN|ECONNREFUSED|EOF|EAGAIN")] {
+        let lines = format!("test.during = 'root/bridge sleep 3.2 {step} 22110'\n");
         let restart = "[[fault]]\nkill = { node = 'web', at = '5.15s', for = '2s' }";
         let trace = bridge.write("", &web, &(lines + restart)).expect("trace s.toml --seed=0 --routine", 0);
         let results: Vec<_> = trace.lines().filter_map(|line| Some(line.split_once("log: [during] ")?.1)).collect();
@@ -136,18 +128,17 @@ fn a_published_port_accepts_while_its_container_runs() {
 #[test]
 fn a_recent_peer_sees_silence_until_its_neighbor_entry_expires() {
     let bridge = Bridge::new("neighbor");
-    let log = |steps: &str, model: &str, outage: &str| {
+    let log = |steps: &str, outage: &str| {
         let both = [("db", SERVER, ""), ("app", &*format!("sleep 0.1 keep db {steps}"), AFTER_DB)];
-        bridge.write("", &both, &format!("{model}{}", fault("kill", "db", outage))).log("app")
+        bridge.write("", &both, &fault("kill", "db", outage)).log("app")
     };
     let steps = "try kept sleep 2.5 try kept";
-    assert_eq!(log(steps, "", "25s"), "ok after 0s|ok after 24s");
-    assert_eq!(log(steps, MODEL_6, "25s"), "ok after 0s|EHOSTUNREACH after 3s");
-    let twice = log(&format!("{steps} try kept"), "", "90s");
+    assert_eq!(log(steps, "25s"), "ok after 0s|ok after 24s");
+    let twice = log(&format!("{steps} try kept"), "90s");
     assert_eq!(twice, "ok after 0s|EHOSTUNREACH after 39s|EHOSTUNREACH after 3s");
     // An old entry is still checked first. Without one, only the address resolution fails.
-    assert_eq!(log("try kept sleep 60 try kept", "", "90s"), "ok after 0s|EHOSTUNREACH after 11s");
-    assert_eq!(log("sleep 2 try kept", "", "25s"), "EHOSTUNREACH after 3s");
+    assert_eq!(log("try kept sleep 60 try kept", "90s"), "ok after 0s|EHOSTUNREACH after 11s");
+    assert_eq!(log("sleep 2 try kept", "25s"), "EHOSTUNREACH after 3s");
 }
 
 #[test]
@@ -158,7 +149,6 @@ fn an_unused_address_is_an_absent_host() {
     let both = [("db", SERVER, ""), ("app", "keep db sleep 4 try kept try db", AFTER_DB)];
     let change = fault("change-address", "db", "1s");
     assert_eq!(bridge.write("", &both, &change).log("app"), "EHOSTUNREACH after 3s|ok after 0s");
-    assert_eq!(bridge.write("", &both, &format!("{MODEL_6}{change}")).log("app"), "ENETUNREACH after 0s|ok after 0s");
 }
 
 /// The client has no timeout, but it resolves the name again after an error.
@@ -176,7 +166,6 @@ fn another_network_is_silent() {
     let bridge = Bridge::new("separate");
     let both = [("db", SERVER, "networks: [back]"), ("app", "try 10.0.0.1", "")];
     assert_eq!(bridge.write("back: ", &both, "").log("app"), "ETIMEDOUT after 127s");
-    assert_eq!(bridge.write("back: ", &both, MODEL_6).log("app"), "ENETUNREACH after 0s");
 }
 
 #[test]
@@ -192,7 +181,6 @@ fn a_name_has_only_some_types_of_records() {
     // A, MX and SRV.
     let steps = "query 1 query 15 query 33";
     assert_eq!(bridge.alone("", steps, ""), "code 0 answers 1|code 0 answers 0|code 3 answers 0");
-    assert_eq!(bridge.alone("", steps, MODEL_6), "code 0 answers 1|code 0 answers 0|code 0 answers 0");
 }
 
 #[test]
@@ -200,7 +188,6 @@ fn replicas_share_their_hostname() {
     let bridge = Bridge::new("hostname");
     let replicas = [("app", "hostname -", "hostname: same, scale: 2")];
     assert_eq!(bridge.write("", &replicas, "").log("app-2"), "same is 10.0.0.2");
-    assert_eq!(bridge.write("", &replicas, MODEL_6).log("app-2"), "app-2 is 10.0.0.2");
 }
 
 #[test]
@@ -210,8 +197,6 @@ fn etc_hosts_is_a_mount_point_of_root() {
     let both = [("admin", steps, ""), ("app", "append /etc/hosts", "user: '1000'")];
     let services = bridge.write("", &both, "");
     assert_eq!([services.log("admin"), services.log("app")], ["ok|EBUSY|EBUSY|ok", "EACCES"]);
-    let services = bridge.write("", &both, MODEL_6);
-    assert_eq!([services.log("admin"), services.log("app")], ["ok|ok|ok|ok", "ok"]);
 }
 
 /// Released hunt states have no subnet in the identity of their scenario.

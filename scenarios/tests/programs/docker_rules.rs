@@ -2,7 +2,7 @@
 
 use super::exit_codes::NOTHING_FOUND;
 use super::project::assert_has;
-use super::steps::{MODEL_3, Services, fault};
+use super::steps::{Services, fault};
 use crate::common::file;
 
 const IDLE: &str = "sleep 999";
@@ -23,9 +23,6 @@ fn a_restart_keeps_only_the_writable_layer() {
             assert_eq!(log, format!("pid {pid} kept.|pid {pid} kept /mark."), "{kind}");
         }
     }
-    let app = [("app", "state - sleep 999", "init: true, tmpfs: [/scratch]")];
-    let old = services.write(&app, &format!("{MODEL_3}{}", fault("kill", "app", "1s"))).log("app");
-    assert_has(&old, &["pid 3 kept /mark /scratch/mark /dev/shm/mark /dev/mark locked segment /etc/hosts"]);
 }
 
 /// The same rule. A lock outside a tmpfs does survive, and is a real bug.
@@ -46,7 +43,6 @@ fn a_restarted_container_binds_the_port_of_its_closed_connections() {
     let both = [("web", SERVER, "restart: 'no'"), ("app", "connect web sleep 999", AFTER_WEB)];
     let restart = fault("kill", "web", "200ms");
     services.write(&both, &restart).expect("run s.toml", 0);
-    assert_has(&services.write(&both, &format!("{MODEL_3}{restart}")).expect("run s.toml", 1), &["EADDRINUSE"]);
 }
 
 /// moby, `libnetwork/endpoint.go`, `Delete`: the names of an endpoint end with it. A pause keeps
@@ -63,27 +59,11 @@ fn only_running_containers_have_names() {
     ] {
         assert_eq!(services.write(&replicas, &fault(kind, node, "2s")).log("app"), expected, "{kind}");
     }
-    assert_eq!(
-        services.write(&replicas, &format!("{MODEL_3}{}", fault("kill", "web-1", "2s"))).log("app"),
-        "addresses 2"
-    );
 
     let later = "depends_on: {job: {condition: service_completed_successfully}}";
     let chain = [("job", "sleep 1", ""), ("web", IDLE, later), ("a", "count job", ""), ("b", "count web", "")];
     assert_eq!(services.write(&chain, "").log("a"), "addresses 1|addresses 0");
     assert_eq!(services.log("b"), "addresses 0|addresses 1");
-}
-
-/// The same rule, and arp(7): Linux gives up after three requests, a second apart.
-#[test]
-fn a_stopped_container_is_unreachable() {
-    let services = Services::new("unreachable");
-    let both = [("web", SERVER, ""), ("app", "redial web", AFTER_WEB)];
-    let stop = fault("kill", "web", "5s");
-    let without_neighbors = services.write(&both, &format!("execution-model = 6\n{stop}")).log("app");
-    assert_eq!(without_neighbors, "connected|EHOSTUNREACH after 3s|connected");
-    let old = services.write(&both, &format!("{MODEL_3}{stop}")).log("app");
-    assert_eq!(old, "connected|ECONNREFUSED after 0s|connected");
 }
 
 /// nginx resolves its upstreams at the start, and exits with "host not found in upstream".
@@ -114,7 +94,6 @@ fn dependents_wait_for_the_health_checks_of_docker() {
     let hasty = "healthcheck: {test: [CMD, /steps], interval: 10s}";
     let early = [("db", "sleep 4 serve 0.0.0.0", hasty), ("app", "connect db say started sleep 999", IF_HEALTHY)];
     assert_has(&services.write(&early, "").expect("inspect --boot s.toml", 0), &["ready after 10s"]);
-    services.write(&early, MODEL_3).expect("inspect --boot s.toml", 1);
     let both = fault("kill", "db", "1s") + &fault("kill", "app", "1s");
     services.write(&early, &both).expect("run s.toml", 0);
     assert_eq!(services.log("app"), "started|started");
@@ -188,7 +167,7 @@ fn services_have_the_latency_of_a_lan_unless_a_fault_slows_them() {
     let both = [("web", SERVER, ""), ("app", "sleep 2 exchange web sleep 999", AFTER_WEB)];
     assert_eq!(services.write(&both, "").log("app"), "100 exchanges in under 200ms");
     let slow_link = "[[fault]]\nslow-link = { from = 'web', by = '5ms', at = '1s', for = '5s' }";
-    for lines in [MODEL_3, "[network]\ndelay = '5ms'", slow_link] {
+    for lines in ["[network]\ndelay = '5ms'", slow_link] {
         assert_eq!(services.write(&both, lines).log("app"), "100 exchanges in more time", "{lines}");
     }
     services.write(&both, "discovery.enabled = false");

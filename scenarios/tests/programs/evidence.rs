@@ -116,7 +116,6 @@ fn lost_data_is_read_back_before_the_workload_overwrites_it() {
     let write_only = super::forgetful().replace("count = 2", "count = 2\nkeys = 2\nreads = 0");
     let result = json(&project, &write_only, &["run"], 1);
     assert_eq!(result["violations"][0]["seeds"], 3, "{result}");
-    project.run(&write_only.replace("[program]", "[program]\nexecution-model = 2"), 0);
     project.run(&write_only.replace("/tmp", "{data}").replace("crash =", "kill ="), 0);
 }
 

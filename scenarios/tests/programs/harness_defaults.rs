@@ -10,7 +10,6 @@ use super::harnesses::{FAILED, Harness, KILL, SCENARIO, TEMPLATES};
 use crate::common::file;
 
 const IDLE: &str = "reporter setup; sleep infinity";
-const OLD_MODEL: &str = "execution-model = 2\nlibvoidstar = true\n";
 const SERVER: &str = "command: [reporter, listen]";
 const BYSTANDER: &str = "command: [sleep, infinity]";
 
@@ -119,7 +118,6 @@ fn commands_with_equal_names_are_separate_properties() {
     assert_eq!(column(&harness.app(IDLE, TEMPLATES).hunt(&["--runs=8"], 1), "result"), expected);
     let wide = "test.template = 'wide'\n";
     harness.expect(wide, 1, "violated: command/wide/singleton_driver_a");
-    harness.expect(&format!("{wide}{OLD_MODEL}"), 1, "violated: command/singleton_driver_a");
     harness.command("../wide/eventually_b", "true");
     for (name, code) in [("", 0), ("wide/", 0), ("main/", 1)] {
         harness.expect(&format!("{wide}[check]\ndisable = 'command/{name}singleton_driver_a'"), code, "");
@@ -195,7 +193,7 @@ fn only_a_workload_is_spared() {
     ] {
         assert_eq!(harness.app(script, keys).beside(other).spares_app(""), is_spared, "{script} beside {other}");
     }
-    for lines in ["discovery.workload = []", "groups.app.faults = ['kill']", OLD_MODEL] {
+    for lines in ["discovery.workload = []", "groups.app.faults = ['kill']"] {
         assert!(!harness.spares_app(lines), "{lines}");
     }
     let exempt = harness.0.expect(&["run", "compose.yaml", "--exempt=app:network", "--explain-seed=0"], 0);
@@ -229,7 +227,7 @@ fn a_store_with_its_own_templates_gets_power_losses_and_final_checks() {
 fn a_long_command_passes_and_an_endless_one_does_not() {
     let harness = Harness::new("long");
     harness.command("singleton_driver_a", "sleep 200");
-    harness.app(IDLE, TEMPLATES).expect("", 0, "1 with a completed workload").expect(OLD_MODEL, 3, "did not end");
+    harness.app(IDLE, TEMPLATES).expect("", 0, "1 with a completed workload");
     harness.expect("test.within = '10s'", 1, "did not end within 10s");
     harness.command("singleton_driver_a", "sleep infinity");
     harness.expect("", 4, "not tested command");

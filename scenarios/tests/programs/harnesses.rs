@@ -18,7 +18,6 @@ cp --parents -L $(ldd images/tiny/bin/* | grep -o '/[^ ]*\.so[^ ]*' | sort -u) i
 cp stub.so images/tiny/usr/lib/libvoidstar.so";
 
 pub(super) const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\n[program]\ncompose = 'compose.yaml'\n";
-const OLD_MODEL: &str = "execution-model = 2\n";
 pub(super) const KILL: &str = "[[fault]]\nkill = { node = 'app', at = '2s', for = '1s' }\n";
 pub(super) const TEMPLATES: &str = "volumes: ['./staged:/opt/antithesis/test/v1:ro']";
 pub(super) const FAILED: &str = "violated: assertion/balance";
@@ -66,7 +65,7 @@ impl Harness {
 #[test]
 fn no_assertion_is_lost() {
     let harness = Harness::new("library");
-    harness.app("reporter false", "").expect("", 1, FAILED).expect(OLD_MODEL, 0, "");
+    harness.app("reporter false", "").expect("", 1, FAILED);
     harness.app("reporter false", "volumes: ['./stub.so:/usr/lib/libvoidstar.so:ro']").expect("", 1, FAILED);
     harness.app("reporter buffered", "").expect("", 1, FAILED);
     harness.app("reporter threads true", "").expect("", 0, "assertion/balance");
@@ -101,7 +100,6 @@ fn a_child_process_must_not_crash() {
     let harness = Harness::new("children");
     harness.app("sleep 1; reporter abort; sleep infinity", "restart: always").expect("", 1, "fatal: broken index");
     harness.app("sleep 1; reporter segv; sleep infinity", "").expect("", 1, "killed by SIGSEGV");
-    harness.expect(OLD_MODEL, 0, "");
     harness.app("sleep 9 & sleep 1; kill -ABRT $!; sleep infinity", "").expect("", 0, "");
     harness.expect("test = { service = 'app', during = 'sh -c \"! reporter abort\"' }", 0, "");
     harness.app("until echo x >/data/x; do reporter abort; sleep 1; done; sleep infinity", "");
@@ -115,7 +113,7 @@ fn a_child_process_must_not_crash() {
 fn a_restart_loop_is_a_violation_and_a_recovery_is_not() {
     let harness = Harness::new("loops");
     harness.app("sleep 40; exit 1", "restart: on-failure").expect("", 1, "restart loop");
-    harness.app("sleep 7; exit 1", "restart: always").expect("", 1, "restart loop").expect(OLD_MODEL, 0, "");
+    harness.app("sleep 7; exit 1", "restart: always").expect("", 1, "restart loop");
     harness.app("mkdir /data/lock && sleep infinity; sleep 7; exit 1", "restart: always");
     harness.expect("", 0, "").expect(KILL, 1, "restart loop");
     harness.app("sleep 7; [ $(date +%M) = 01 ] && sleep infinity", "restart: always").expect(KILL, 0, "");
@@ -127,7 +125,6 @@ fn a_worker_must_not_give_up_with_code_0() {
     let harness = Harness::new("exits");
     harness.app("mkdir /data/lock && sleep infinity; echo giving up", "");
     harness.expect(KILL, 1, "keeps running without faults");
-    harness.expect(&format!("{OLD_MODEL}{KILL}"), 0, "");
     harness.expect(&format!("discovery.may-exit = 'app'\n{KILL}"), 0, "");
     harness.expect("discovery.may-exit = 'ap'", 2, "unknown node `ap`");
     harness.app("mkdir /data/lock && sleep 50; true", "").expect(KILL, 0, "");
@@ -151,7 +148,7 @@ fn faults_wait_for_the_setup_record() {
     let harness = Harness::new("setup");
     let setup = "mkdir /data/schema || exit 1; sleep 5; mkdir /data/ready; reporter setup";
     harness.app(&format!("[ -e /data/ready ] || {{ {setup}; }}; sleep infinity"), "");
-    harness.expect(KILL, 0, "").expect(&format!("{OLD_MODEL}{KILL}"), 1, "no-unplanned-exit");
+    harness.expect(KILL, 0, "");
     harness.expect("[[fault]]\ncrash = { node = 'app', disk = 'lose-unsynced', at = '1s', for = '1s' }", 0, "");
 }
 

@@ -6,8 +6,6 @@ use super::harnesses::{Harness, SCENARIO, TEMPLATES};
 use super::project::Project;
 use crate::common::{file, folder};
 
-const OLD_MODEL: &str = "execution-model = 3\n";
-
 /// Returns the result of a scenario's only run.
 fn run(project: &Project, scenario: &str, code: i32) -> Value {
     file(&project.0, "s.toml", scenario);
@@ -21,15 +19,14 @@ fn events(result: &Value) -> u64 {
 #[test]
 fn an_idle_day_with_a_test_has_few_events() {
     let project = Project(folder("programs-idle-day"));
-    let scenario = |duration: &str, lines: &str| {
+    let scenario = |duration: &str| {
         format!(
-            "protocol = 'program'\nduration = '{duration}'\n[program]\n{lines}\
+            "protocol = 'program'\nduration = '{duration}'\n[program]\n\
              groups.app = {{ role = 'service', command = 'sleep infinity' }}\n\
              test = {{ during = 'sleep 50', after = 'sleep 1' }}\n"
         )
     };
-    assert!(events(&run(&project, &scenario("40h", ""), 0)) < 100);
-    assert!(events(&run(&project, &scenario("100s", OLD_MODEL), 0)) > 5_000);
+    assert!(events(&run(&project, &scenario("40h"), 0)) < 100);
 }
 
 fn template(name: &str, driver: &str, script: &str) -> Harness {
@@ -60,14 +57,15 @@ fn a_template_sleeps_through_an_outage_and_resumes_at_its_end() {
 #[test]
 fn clients_back_off_during_a_long_outage_and_resume_at_the_heal() {
     let project = Project::new("store", "backoff");
-    let scenario = |lines: &str| {
+    let scenario = |pause: &str| {
         format!(
             "protocol = 'program'\nnodes = 1\nduration = '62s'\nheal = {{ at = '60s', within = '2s' }}\n\
-             [program]\n{lines}command = './store serve {{name}} {{data}}'\nlog.ready = 'is ready'\n\
-             [clients]\ncommand = './store client'\nworkload = 'register'\ncount = 1\npause = '50ms'\n\
+             [program]\ncommand = './store serve {{name}} {{data}}'\nlog.ready = 'is ready'\n\
+             [clients]\ncommand = './store client'\nworkload = 'register'\ncount = 1\npause = '{pause}'\n\
              [[fault]]\nkill = {{ node = 'n1', at = '1s', for = '59s' }}\n"
         )
     };
-    let [new, old] = ["", OLD_MODEL].map(|lines| events(&run(&project, &scenario(lines), 0)));
-    assert!(new * 3 < old, "{new} events, and {old} without a backoff");
+    // At a steady rate, a tenth of the pause would give about ten times the events.
+    let [fast, slow] = ["50ms", "500ms"].map(|pause| events(&run(&project, &scenario(pause), 0)));
+    assert!(fast < slow * 5, "{fast} events, and {slow} with a longer pause");
 }

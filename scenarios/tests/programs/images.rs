@@ -165,17 +165,16 @@ fn a_power_loss_affects_volumes_and_the_root_and_empties_tmpfs() {
     let command = script(
         "for d in /var/db /named /srv /scratch; do echo x >>$d/file; s=$s,$(cat $d/file); done; echo $s.; sleep 99",
     );
-    let crash = |model: u64, disk: &str, expected: &str| {
+    let crash = |disk: &str, expected: &str| {
         let text = format!(
-            "nodes = 1\n{HEADER}{command}execution-model = {model}\n\
+            "nodes = 1\n{HEADER}{command}\
              image = 'app:1'\nvolumes = ['v:/named']\ntmpfs = ['/scratch']\ntest.after = 'id'\n\
              [[fault]]\ncrash = {{ node = 'n1', at = '500ms', for = '100ms', disk = '{disk}', max-down = 'any' }}"
         );
         project.expect(&["trace", &file(&project.0, "s.toml", &text), "--seed=0", "--as=json"], 0, &[expected]);
     };
-    crash(3, "keep-unsynced", ",seeded x x,x x,x x,x.");
-    crash(2, "lose-unsynced", ",seeded x,x,x x,x.");
-    crash(3, "lose-unsynced", "create /srv/file");
+    crash("keep-unsynced", ",seeded x x,x x,x x,x.");
+    crash("lose-unsynced", "create /srv/file");
 }
 
 #[test]

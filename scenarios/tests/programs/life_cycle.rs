@@ -65,7 +65,7 @@ fn a_failure_after_the_start_up_replays_and_records_the_execution_model() {
         old.map(|line| if line.starts_with("digest") { "digest = \"0123456789abcdef\"" } else { line }).collect();
     fs::write(&case, old.join("\n")).expect("a file");
     let report = project.expect(&["replay", &case], 1);
-    assert!(report.contains("the execution model of programs has changed from version 1 to 2"), "{report}");
+    assert!(report.contains("the execution model of programs has changed from version 1 to 7"), "{report}");
 }
 
 #[test]
@@ -254,4 +254,12 @@ fn mistakes_are_refused_with_their_position() {
         let report = project.run(&text, 2);
         assert!(report.contains(message) && report.contains("s.toml:"), "{report}");
     }
+}
+
+#[test]
+fn an_old_execution_model_is_ignored_with_a_note() {
+    let project = Project::new("store", "old-model");
+    let scenario = super::forgetful().replace("[program]", "[program]\nexecution-model = 2").replace("0..3", "0..1");
+    let report = project.run(&scenario, 1);
+    assert!(report.contains("`execution-model` is ignored"), "{report}");
 }

@@ -95,8 +95,6 @@ fn networks_isolate_services_but_not_the_test_machine() {
     assert_has(&log, &["alone is unknown", "legacy is unknown"]);
     let test = "test = { service = 'api', after = \"sh -c './sockets try sql:1 legacy:1; false'\" }";
     assert_has(&project.run(&format!("{LOCAL}{test}"), 1), &["sql:1 ok", "legacy:1 ECONNREFUSED"]);
-    file(&project.0, "s.toml", &format!("{LOCAL}execution-model = 2"));
-    assert_has(&project.expect(&["run", "s.toml"], 2), &["version 3 of the execution model"]);
 }
 
 #[test]

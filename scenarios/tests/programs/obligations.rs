@@ -140,8 +140,6 @@ fn an_acknowledged_response_with_an_invalid_value_is_reported() {
     let project = Project::new("api", "invalid-result");
     let scenario = store("negative", &format!("{ADD}\n{READ}"));
     assert_has(&project.run(&scenario, 1), &["invariant/valid-results", ",-1]"]);
-    let older = scenario.replace("[program]", "[program]\nexecution-model = 3");
-    assert_eq!(gaps_of_run(&project, &older, 0), "no-effective-fault invalid-results");
 }
 
 #[test]

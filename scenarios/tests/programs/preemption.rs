@@ -58,18 +58,17 @@ fn each_key_takes_effect() {
 }
 
 #[test]
-fn rust_functions_keep_their_symbols_under_execution_model_3() {
+fn rust_functions_have_their_demangled_names() {
     const SYMBOL: &str = "_RNvCsjrHSEGnQ3l9_4bank7deposit";
     let project = Project(folder("programs-preemption-rust-names"));
     let flags = ["-pthread", &format!("-Ddeposit={SYMBOL}")];
     compiler::compile("docs/examples/programs/races/bank.c", &flags, &project.0.join("p"));
-    for (model, name) in [(3, SYMBOL), (4, "bank::deposit")] {
-        let aimed = fault(&format!("only = '{name}', by = '3ms', seed = 1"));
-        let scenario = format!("{}execution-model = {model}\n{aimed}", calm("correct"));
-        let stalls = lines(&project, &scenario, "(preempted thread");
-        assert!(!stalls.is_empty(), "model {model}");
-        assert!(stalls.iter().all(|line| line.contains(&format!(" in {name} at "))), "{stalls:?}");
-    }
+    let name = "bank::deposit";
+    let aimed = fault(&format!("only = '{name}', by = '3ms', seed = 1"));
+    let scenario = format!("{}{aimed}", calm("correct"));
+    let stalls = lines(&project, &scenario, "(preempted thread");
+    assert!(!stalls.is_empty());
+    assert!(stalls.iter().all(|line| line.contains(&format!(" in {name} at "))), "{stalls:?}");
 }
 
 #[test]

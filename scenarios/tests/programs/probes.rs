@@ -39,6 +39,4 @@ fn http_probes_follow_the_tests() {
     let project = Project::new("broken", "tests");
     assert_has(&project.run(&scenario("error", TEST), 1), &["HTTP status 500"]);
     assert_has(&project.run(&scenario("hang", TEST), 1), &["invariant/ready-after-heal"]);
-    // Cases of the released model keep their result.
-    project.run(&scenario("error", &format!("{TEST}[program]\nexecution-model = 3")), 0);
 }

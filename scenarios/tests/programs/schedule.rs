@@ -170,14 +170,9 @@ try: os.write(fd, b'd' * 20000)
 except OSError as error: print('errno', error.errno, flush=True)
 time.sleep(99)";
     file(&project.0, "write.py", program);
-    let scenario = |model: u64| {
-        format!(
-            "protocol = 'program'\nnodes = 1\nduration = '5s'\nseeds = '0..4'\nfault = [{{ full-disk = {{ node = 'n1', at = '1s' }} }}]
-[program]\ncommand = '/usr/bin/python3 -S write.py'\nexecution-model = {model}\nlog.never = {{ short = '^errno 28', whole = '^OSError' }}"
-        )
-    };
-    assert_has(&project.run(&scenario(5), 1), &["violated: log/short"]);
-    assert_has(&project.run(&scenario(4), 1), &["violated: log/whole"]);
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '5s'\nseeds = '0..4'\nfault = [{ full-disk = { node = 'n1', at = '1s' } }]
+[program]\ncommand = '/usr/bin/python3 -S write.py'\nlog.never = { short = '^errno 28', whole = '^OSError' }";
+    assert_has(&project.run(scenario, 1), &["violated: log/short"]);
 }
 
 /// The log keeps a partial record, but only one in three is large enough. It starts a new file

@@ -9,9 +9,6 @@ use crate::common::{self, file, folder};
 
 const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\nduration = '20s'\n[program]\ncompose = 'compose.yaml'\n";
 
-/// Keeps the defaults of version 3 of the execution model.
-pub(super) const MODEL_3: &str = "execution-model = 3\n";
-
 pub(super) struct Services(pub(super) std::path::PathBuf);
 
 impl Services {

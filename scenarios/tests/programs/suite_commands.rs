@@ -172,7 +172,6 @@ fn a_suite_works_at_its_own_path_and_keeps_the_old_one() {
     let project = project("own-path", &["pwd; echo new >made; cat /scenario/made"]);
     let own = project.0.canonicalize().unwrap();
     assert_eq!(output(&project, SUITE), [own.to_str().unwrap(), "new"]);
-    assert_eq!(output(&project, &format!("{SUITE}[program]\nexecution-model = 5")), ["/scenario", "new"]);
 }
 
 #[test]

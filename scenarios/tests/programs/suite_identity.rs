@@ -171,15 +171,11 @@ fn commands_that_were_resent_together_make_one_finding() {
 #[test]
 fn an_older_case_keeps_its_cause_and_its_waiver() {
     let project = store("older", "send SADD set a RPUSH add b; once b");
-    let scenario = project.expect(&["test", "--print-scenario", "--", "sh", "tests.sh"], 0);
-    let hunted = hunt(
-        &project,
-        &scenario.replace("[program]", "[program]\nexecution-model = 6"),
-        "--from=0 --runs=9 --fail-fast --jobs=1",
-        1,
-    );
-    assert_eq!(full_findings(&hunted), ["command/suite: the test `orders` fails when the response to `SADD` is lost"]);
-    keep(&project, &hunted);
+    keep(&project, &test(&project, "--from=0 --fail-fast", 1));
+    let case = fs::read_to_string(project.0.join("scenarios/regressions/s.toml")).expect("a case");
+    let cause = case.lines().find(|line| line.starts_with("cause = ")).expect("a cause");
+    let older = case.replace(cause, "cause = 'the test `orders` fails when the response to `SADD` is lost'");
+    file(&project.0, "scenarios/regressions/s.toml", &older.replace("execution-model = 7", "execution-model = 6"));
     assert_result(&project, "still-fails", 0);
     test(&project, "--from=0 --known=scenarios/regressions --report=report.md", 0);
     assert_has(&fs::read_to_string(project.0.join("report.md")).expect("a report"), &["0 new, 0 regressed, 1 known"]);
@@ -211,14 +207,11 @@ fn the_summary_counts_the_faults_that_tests_survive() {
 }
 
 #[test]
-fn only_new_suites_and_commands_that_name_a_hook_see_the_hooks() {
+fn a_suite_sees_the_hooks() {
     let project = project("hooks", &["echo $(ls /dev/shaketable 2>errors) $MT_CPU $PYTHONPATH."]);
     let scenario = format!("{SUITE}env = {{ PYTEST_ADDOPTS = '-v', PYTHONPATH = 'src' }}\n");
     let files = "jest-setup.cjs jest.cjs mocha.cjs python vitest-setup.mjs vitest.mjs";
     assert_eq!(output(&project, &scenario), [format!("{files} 1 src:/dev/shaketable/python.")]);
-    let older = format!("{scenario}[program]\nexecution-model = 6");
-    assert_eq!(output(&project, &older), ["src."]);
-    assert_eq!(output(&project, &older.replace("tests.sh", "tests.sh /dev/shaketable/a")), [format!("{files} src.")]);
 }
 
 #[test]

@@ -33,7 +33,6 @@ fn a_failing_test_hides_no_finding_among_shuffled_marks() {
         findings(&hunt(&project, &without("patterns"), "--from=0 --runs=9", 1)),
         ["command/suite: the test `Shop#test_charges` fails when the response to `POST /add/b` is lost"]
     );
-    hunt(&project, &(without("patterns") + "\n[program]\nexecution-model = 5"), "--from=0 --runs=9", 3);
 }
 
 #[test]
@@ -73,7 +72,6 @@ fn only_ruby_sees_a_terminal_and_that_equals_a_native_one() {
     let native = String::from_utf8(native).expect("text");
     let scenario = "protocol = 'program'\n[program]\ntest.suite = \"sh -c './ruby3.1; ./ruby3.1 | cat; ./terminal'\"\n";
     assert_eq!(output(&project, scenario), [native.trim(), "pipe", "pipe"]);
-    assert_eq!(output(&project, &format!("{scenario}execution-model = 5")), ["pipe"; 3]);
 }
 
 #[test]

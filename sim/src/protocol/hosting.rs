@@ -36,8 +36,6 @@ pub struct Hosting {
     pub verifies_recovery: bool,
     /// Whether clients pause for longer during a long outage.
     pub backs_off: bool,
-    /// Whether every wait after the heal makes all clients pause for longer, from its start.
-    pub backs_off_for_all: bool,
     /// `None` unless the scenario states how members are added and removed.
     pub membership: Option<Membership>,
     /// The time limit of the command `after`, if it follows the clients.

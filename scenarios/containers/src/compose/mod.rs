@@ -106,8 +106,6 @@ pub struct Request {
     pub builds: bool,
     /// The images that are needed besides those of the enabled services.
     pub images: Vec<String>,
-    /// Whether `delay` and `window` of a restart policy apply. Compose ignores them.
-    pub obeys_restart_times: bool,
 }
 
 /// The result of reading a project.

@@ -33,12 +33,8 @@ pub struct Process {
 pub struct RestartPolicy {
     /// `no`, `on-failure` or `always`.
     pub condition: Spanned<&'static str>,
-    /// The time before each restart.
-    pub delay: Spanned<u64>,
     /// The limit on restarts.
     pub max_attempts: Spanned<u64>,
-    /// The uptime after which a restart has succeeded.
-    pub window: Spanned<u64>,
 }
 
 impl Reader<'_> {
@@ -89,12 +85,10 @@ impl Reader<'_> {
         for (key, value) in self.keys(node, &POLICY)? {
             match &*key.value {
                 "condition" => policy.condition = self.parsed(value, "`none`, `on-failure` or `any`", condition)?,
-                name @ ("delay" | "window") if !self.obeys_restart_times => {
+                name @ ("delay" | "window") => {
                     self.duration(value)?;
                     self.warn_once(None, &key.at, &format!("`{name}` of `restart_policy` is ignored, as Compose does"));
                 }
-                "delay" => policy.delay = self.duration(value)?,
-                "window" => policy.window = self.duration(value)?,
                 _ => policy.max_attempts = self.count(value)?,
             }
         }

@@ -17,7 +17,6 @@ pub fn read(request: &Request, start: usize, host: &dyn Host) -> Project {
     let Some(first) = request.files.first() else { return Project::default() };
     let mut reader = Reader::new(host, first.value.parent().unwrap_or(Path::new("")), start);
     reader.secrets = host.secrets_base().map(|base| Secrets::new(host, base));
-    reader.obeys_restart_times = request.obeys_restart_times;
     let result = reader.files(request);
     reader.project.references = reader.references.take();
     reader.report(result);

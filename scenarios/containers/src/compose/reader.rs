@@ -37,8 +37,6 @@ pub(super) struct Reader<'a> {
     pub(super) is_masking: bool,
     /// Whether `COMPOSE_COMPATIBILITY` selects the names of Compose 1.
     pub(super) has_legacy_names: bool,
-    /// As [`super::Request::obeys_restart_times`].
-    pub(super) obeys_restart_times: bool,
     /// The variables that each entry of an environment file is built from, directly or not.
     pub(super) ingredients: BTreeMap<String, BTreeSet<String>>,
     /// The variables that the last substitution has looked up.
@@ -117,7 +115,6 @@ impl<'a> Reader<'a> {
             secrets: None,
             is_masking: false,
             has_legacy_names: false,
-            obeys_restart_times: false,
             ingredients: BTreeMap::new(),
             used: RefCell::default(),
             references: RefCell::default(),

@@ -30,7 +30,7 @@ use crate::model::scheduler::Tid;
 pub(super) fn function_name(file: &File, address: u64) -> Option<String> {
     let binary = Binary::load(file)?;
     let function = &binary.functions[binary.function_at(address)?];
-    (!function.symbol.is_empty()).then(|| function.name(true))
+    (!function.symbol.is_empty()).then(|| function.name())
 }
 
 /// The breakpoints of a machine.

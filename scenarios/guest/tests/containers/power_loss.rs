@@ -7,20 +7,14 @@ use shaketable_sim::rng::Stream;
 use super::*;
 use crate::scale::scaled;
 
-fn modelled(mounts: &[(&str, Source)]) -> Config {
-    let mut config = config(mounts);
-    config.container.models_all_storage = true;
-    config
-}
-
 /// Returns machines that have `/var/db` in their own volume, in the root, and in a shared volume.
 fn places() -> [Config; 3] {
-    [modelled(&[("/var/db", volume(Content::Image))]), modelled(&[]), modelled(&[("/var/db", shared(false))])]
+    [config(&[("/var/db", volume(Content::Image))]), config(&[]), config(&[("/var/db", shared(false))])]
 }
 
 fn pair() -> [Node; 2] {
     let volumes = SharedVolumes::default();
-    let config = Config { working_directory: "/var/db".into(), ..modelled(&[("/var/db", shared(false))]) };
+    let config = Config { working_directory: "/var/db".into(), ..config(&[("/var/db", shared(false))]) };
     [config.clone(), config].map(|config| Node::sharing(&volumes, config))
 }
 
@@ -67,7 +61,7 @@ fn random_operations_leave_the_same_files_in_all_places_sampled() {
 
 #[test]
 fn the_files_of_an_image_return_with_their_metadata() {
-    let mut node = Node::new(modelled(&[]));
+    let mut node = Node::new(config(&[]));
     let show =
         "stat -c '%i %u %a %s' /var/db /var/db/old/table /etc/shadow /var/run /etc/one; cat /etc/passwd /etc/two";
     let before = node.sh(show);
@@ -155,7 +149,7 @@ fn a_power_loss_names_a_file_that_it_cannot_affect() {
 
 #[test]
 fn a_snapshot_keeps_the_unsynced_changes_of_the_root() {
-    let machine = shaketable_guest::create(modelled(&[]), Seed(0).stream("machine")).unwrap();
+    let machine = shaketable_guest::create(config(&[]), Seed(0).stream("machine")).unwrap();
     let mut node = Node { machine, now: Instant::ZERO };
     node.sh(
         "echo a >/a; sync; echo b >>/a; mv /a /b; echo c >>/etc/passwd; rm /tmp/seed; mkdir /new; mv /etc/shadow /new",

@@ -174,7 +174,7 @@ pub(crate) fn expect_and_recorded(case: &Scenario, expects: Expects, recorded: &
         args.set("test", Value::Text(test.clone()));
     }
     if let Some(cause) = &recorded.cause {
-        args.set("cause", Value::Text(cause.clone()));
+        args.set("cause", Value::Text(cause.to_string()));
     }
     if recorded.has_minimal_faults {
         args.set("minimal-faults", Value::Flag(true));

@@ -19,13 +19,14 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_atomic;
 use crate::registry::AnyService;
+use crate::runtime::cause::{Cause, Detail};
 use crate::runtime::provenance::Provenance;
-use crate::runtime::requests::subject;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::read_text;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
+use crate::stored::program_cases::version_of_new_record;
 
 /// The outcomes to accept even though the case expects another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -89,6 +90,10 @@ pub(crate) fn refresh(
         Some(old) => Provenance { search_seeds: old.search_seeds, ..new },
         None => new,
     });
+    let provenance = provenance.map(|new| match old.provenance.as_ref().filter(|_| found.is_none()) {
+        Some(old) => Provenance { model: version_of_new_record(old.model, new.model), ..new },
+        None => new,
+    });
     let mut new = CaseRecord {
         has_minimal_faults: case.has_minimal_faults(&run) || (expects == Expects::Pass && old.has_minimal_faults),
         cause: cause.or_else(|| old.cause.clone()),
@@ -149,10 +154,10 @@ pub(crate) fn refresh(
 /// If the case has no test.
 pub(crate) fn rename_test(case: &mut Scenario, name: &str) -> Result<(), String> {
     let old = Variations::of(case, recorded(case)).and_then(Variations::test);
-    let old = old.ok_or_else(|| format!("error: `--test`: {} records no test of a suite\n", case.path.display()))?;
+    old.ok_or_else(|| format!("error: `--test`: {} records no test of a suite\n", case.path.display()))?;
     let record = case.recorded.as_mut().expect("a case has a record");
     match (&mut record.test, &mut record.cause) {
-        (None, Some(cause)) => *cause = cause.replacen(&subject(&old), &subject(&Test::Named(name.to_owned())), 1),
+        (None, Some(Cause { detail: Some(Detail::Suite(cause)), .. })) => cause.test = Test::Named(name.to_owned()),
         (test, _) => *test = Some(name.to_owned()),
     }
     record.standing.unsaved_options.push(("--test", name.to_owned()));

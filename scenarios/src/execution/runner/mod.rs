@@ -231,7 +231,7 @@ impl Runner<'_> {
             cost += cost_of(&control.run);
             Ok(control)
         };
-        let recorded_cause = scenario.recorded.as_ref().and_then(|recorded| recorded.cause.as_deref());
+        let recorded_cause = scenario.recorded.as_ref().and_then(|recorded| recorded.cause.as_ref());
         let run_control = RunControl { execute, is_saved_case: scenario.recorded.is_some(), recorded_cause };
         scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, run_control)?;
         (outcome.diagnosis.is_restored, outcome.diagnosis.cost) = (is_restored, cost);

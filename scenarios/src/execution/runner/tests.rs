@@ -125,7 +125,8 @@ fn an_edited_or_new_file_is_never_answered_from_the_cache() {
     let path = folder.write("s.toml", text);
     let cause = || {
         let scenario = read(&path, &Tables::shipped(), false).expect("a valid scenario");
-        Subject::own(&scenario).execute(Seed(0)).diagnosis.cause.expect("a cause")
+        let outcome = Subject::own(&scenario).execute(Seed(0));
+        crate::runtime::cause::Cause::of(&outcome.diagnosis).expect("a cause").to_string()
     };
     script("old");
     // Only the check of the host can refuse a scenario that is valid without being run.

@@ -5,20 +5,30 @@ use shaketable_sim::protocol::internal::Symptom;
 
 use crate::programs::machine::diagnosis::message;
 use crate::programs::machine::log::excerpt;
-use crate::programs::spec::execution_model::{ExecutionModel, Feature};
+use crate::runtime::cause::{Cause, Detail};
 
 const MAX_LENGTH: usize = 160;
 
-/// Returns the line that best explains a failure, without the parts that vary between runs.
-pub(in crate::programs) fn of(symptom: &Symptom, model: ExecutionModel) -> Option<String> {
-    match symptom {
-        Symptom::Exit { log } if model.has(Feature::RunnerMessages) => {
-            message::masked_last_words(log, model).map(|line| template(&line)).filter(|cause| !cause.is_empty())
+pub(in crate::programs) fn from_symptom(symptom: &Symptom) -> Cause {
+    let lines = match symptom {
+        Symptom::Exit { log } => excerpt(log).into_iter().map(template).collect(),
+        Symptom::Unready { .. } => Vec::new(),
+        Symptom::Command { summary, output } => {
+            output.iter().map(|line| template(&message::masked(line, &[]))).chain([summary.clone()]).collect()
         }
-        Symptom::Exit { log } => message::of_exit(&excerpt(log)).map(template),
+    };
+    Cause { needed_fault: None, detail: of(symptom).map(Detail::Message), lines }
+}
+
+/// Returns the line that best explains a failure, without the parts that vary between runs.
+fn of(symptom: &Symptom) -> Option<String> {
+    match symptom {
+        Symptom::Exit { log } => {
+            message::masked_last_words(log).map(|line| template(&line)).filter(|cause| !cause.is_empty())
+        }
         Symptom::Unready { summary } => Some(template(summary)),
         Symptom::Command { summary, output } => {
-            let message = message::of_test(&lines(output), model).map(|message| template(&message));
+            let message = message::of_test(&lines(output)).map(|message| template(&message));
             // A message may have only values, as in `40 !== 30`.
             message.filter(|message| !message.is_empty()).or_else(|| Some(summary.clone()))
         }
@@ -59,26 +69,24 @@ mod tests {
     fn a_message_of_only_values_makes_no_new_cause() {
         let summary = "the command `a` exited with code 1".to_owned();
         let symptom = Symptom::Command { summary: summary.clone(), output: vec!["40 !== 30".to_owned()] };
-        assert_eq!(of(&symptom, ExecutionModel::of(&Default::default())), Some(summary));
+        assert_eq!(of(&symptom), Some(summary));
     }
 
     #[test]
     fn different_crashes_have_different_causes() {
         let cause = |log: &str| {
             let symptom = Symptom::Exit { log: log.lines().map(str::to_owned).collect() };
-            of(&symptom, ExecutionModel::of(&Default::default())).unwrap_or_default()
+            of(&symptom).unwrap_or_default()
         };
         assert_eq!(cause("serving\nserver: the snapshot is damaged\n"), "server: the snapshot is damaged");
         assert_eq!(cause("thread 'main' panicked at a.rs:1:2:\nthe log has a gap\nnote: run"), "the log has a gap");
     }
 
     #[test]
-    fn a_long_exception_is_the_cause_except_in_older_cases() {
-        use shaketable_sim::param::{Args, Value};
+    fn a_long_exception_is_the_cause() {
         let log = format!("Error: no settings\n{}\nNode.js v20", "    at load (a.js)\n".repeat(20));
         let symptom = Symptom::Exit { log: log.lines().map(str::to_owned).collect() };
-        let model = |version| ExecutionModel::of(&Args::new(vec![("execution-model", Value::Count(version))]));
-        assert_eq!([5, 6].map(|version| of(&symptom, model(version)).unwrap()), ["Node.js *", "Error: no settings"]);
+        assert_eq!(of(&symptom).unwrap(), "Error: no settings");
     }
 
     #[test]

@@ -8,7 +8,6 @@ use super::aims::AimFinder;
 use crate::input::project::is_inert;
 use crate::programs::machine::inputs::{Input, MISSING, copied_code, hashes, images};
 use crate::programs::machine::observer::{Event, observe};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
 use crate::runtime::Rerun;
@@ -31,11 +30,8 @@ pub(in crate::programs) fn find(program: &Program, rerun: Rerun<'_>) -> Provenan
             if is_examined && input.on_host(program).is_some_and(|file| is_inert(&file)) {
                 continue;
             }
-            // Older cases record only contents, and must still match an unchanged system.
-            if input.kind == AccessKind::Content || program.model.has(Feature::LookupsInProvenance) {
-                let shown = Input { group: input.group.as_ref().map(|_| machine.clone()), ..input.clone() };
-                files.entry(shown).or_insert_with(|| (input.hash(program), input.is_notable(program)));
-            }
+            let shown = Input { group: input.group.as_ref().map(|_| machine.clone()), ..input.clone() };
+            files.entry(shown).or_insert_with(|| (input.hash(program), input.is_notable(program)));
         }
         aims.observe(&event);
     };
@@ -58,7 +54,7 @@ pub(in crate::programs) fn find(program: &Program, rerun: Rerun<'_>) -> Provenan
         listed.push(FileHash { sha256: hashes::text(&lookups), path: LOOKUPS.to_owned() });
     }
     Provenance {
-        model: program.model.number(),
+        model: shaketable_guest::EXECUTION_MODEL,
         cpu: shaketable_guest::processor(),
         files: listed,
         aims: aims.finish(),

@@ -15,7 +15,7 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
     let plan = setting.plan;
     EvidenceCounter::ChecksConsensus.count_if(program.checks_consensus(), coverage);
     add_consensus_gaps(program, coverage);
-    if !program.tracks_peers() || plan.heal.is_none() || !plan.check.enables(READY_AFTER_HEAL.0) {
+    if !program.has_services() || plan.heal.is_none() || !plan.check.enables(READY_AFTER_HEAL.0) {
         return;
     }
     let found = &program.discovery;
@@ -37,9 +37,10 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
         });
         list(RemarkClass::Checked, "probed-ports", "ports that must respond after the heal", probes.collect(), "");
         let describe = |(client, server): &(NodeId, NodeId)| format!("{} to {}", name(*client), name(*server));
-        let (decoded, others): (Vec<_>, Vec<_>) = found.polls.iter().partition(|&&route| {
-            !program.checks_responses() || found.requests.iter().any(|(known, kind)| *known == route && kind != DATA)
-        });
+        let (decoded, others): (Vec<_>, Vec<_>) = found
+            .polls
+            .iter()
+            .partition(|&&route| found.requests.iter().any(|(known, kind)| *known == route && kind != DATA));
         let heading = "connections that must resume after the heal";
         list(RemarkClass::Checked, "polling", heading, decoded.into_iter().map(describe).collect(), "");
         let heading = "connections without decoded successes, on which an error would count as a recovery";

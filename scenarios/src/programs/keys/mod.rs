@@ -217,11 +217,7 @@ pub(crate) static PARAMS: &[Param] = &[
     COMMAND_WINDOW,
     optional("enosys", Shape::Names, "unsupported system calls that fail with ENOSYS instead of ending the run"),
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
-    optional(
-        "execution-model",
-        Shape::Count(2, 7),
-        "the version of the execution model; by default the latest, or the one that a saved case was found with",
-    ),
+    optional("execution-model", Shape::Count(1, 7), "has no effect, because programs have one execution model"),
 ];
 
 /// The keys of `[program.discovery]`.

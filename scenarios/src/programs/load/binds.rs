@@ -14,13 +14,12 @@ use shaketable_sim::param::Raw;
 use super::Reader;
 use crate::output::terminal::tell_once;
 use crate::programs::spec::container::host_source;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::text::printable;
 
 impl Reader {
     /// The containers must have been read.
     pub(super) fn binds(&mut self, raw: &Raw) {
-        if !self.program.model.has(Feature::ExaminedBindMounts) || !self.errors.is_empty() {
+        if !self.errors.is_empty() {
             return;
         }
         let mut seen = BTreeSet::new();

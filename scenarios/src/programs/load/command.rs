@@ -9,7 +9,6 @@ use shaketable_sim::param::Raw;
 use super::container::Tables;
 use super::{Reader, text};
 use crate::programs::spec::container::DEFAULT_PATH;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::paths::is_executable;
 use crate::programs::spec::program::Software;
 use crate::programs::spec::template::CommandLine;
@@ -77,8 +76,7 @@ impl Reader {
         let (config, entrypoint) =
             (software.container.image.as_ref().map(|image| &image.config), tables.get("entrypoint"));
         let image = tables.get("image").unwrap_or(tables.common);
-        let is_measured = self.program.model.has(Feature::MeasuredContainers) && config.is_some();
-        let is_set = |raw: &&Raw| !is_measured || text(Some(raw)).is_none_or(|line| !line.trim().is_empty());
+        let is_set = |raw: &&Raw| config.is_none() || text(Some(raw)).is_none_or(|line| !line.trim().is_empty());
         let command = command.filter(is_set);
         let mut part = |own: Option<&Raw>, default: Option<&Vec<String>>| match own {
             Some(own) => self.words(own),

@@ -13,7 +13,6 @@ use shaketable_sim::param::{ParamError, Raw, RawKind};
 use super::{Reader, setting, text};
 use crate::output::terminal::tell;
 use crate::programs::spec::container::Container;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::text::printable;
 
 pub(crate) const DEFAULT_IMAGES: &str = "images";
@@ -122,7 +121,7 @@ impl Reader {
             self.program.groups[index].software.container = container;
         }
         let test_service = text(setting(common, "test").and_then(|test| test.get("service")));
-        self.share_volumes(test_service.filter(|_| self.program.model.has(Feature::LocalTests)));
+        self.share_volumes(test_service);
         groups.iter().enumerate().for_each(|(index, &tables)| self.start_commands(index, tables));
         // Each group has repeated the mistakes in `[program]`.
         for error in self.errors.split_off(earlier_errors) {

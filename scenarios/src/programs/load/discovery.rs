@@ -13,7 +13,6 @@ use super::workload::PROTECT_COMMANDS;
 use super::{Draft, Reader, setting, text};
 use crate::programs::keys::WAIT_FOR_WORKLOAD;
 use crate::programs::spec::discovery::{Discovery, Scope};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::paths::is_executable;
 use crate::programs::spec::probe_target::Target;
 use crate::programs::spec::program::{MAX_CLIENTS, Program};
@@ -132,15 +131,8 @@ impl Reader {
             let error = place.get("contended").unwrap_or(place).error("expected `SERVER:KIND`");
             self.errors.push(error.help("for example, `contended = [\"locks:PUT /leader\"]`"));
         }
-        for key in ["requests", "contended"].into_iter().filter(|_| !self.program.checks_responses()) {
-            self.errors.extend(
-                place.get(key).map(|place| place.error("this needs services, and version 7 of the execution model")),
-            );
-        }
-        for key in ["probes", "polls"].into_iter().filter(|_| !self.program.tracks_peers()) {
-            self.errors.extend(
-                place.get(key).map(|place| place.error("this needs services, and version 3 of the execution model")),
-            );
+        for key in ["requests", "contended", "probes", "polls"].into_iter().filter(|_| !self.program.has_services()) {
+            self.errors.extend(place.get(key).map(|place| place.error("this needs services")));
         }
     }
 
@@ -163,14 +155,13 @@ impl Reader {
         let names = node_names(&self.program);
         let mut plan = Plan::without_faults(names.len(), duration);
         let is_driven = self.program.client.is_some() || configures_clients(root, &self.program);
-        let is_shared = self.program.model.has(Feature::SharedDiscovery);
         // Runs can restore the snapshot of the discovery only if they have the same machines.
         plan.clients.count = match root.get("clients").and_then(|clients| clients.get("count")) {
-            _ if !is_shared || !is_driven || self.program.tests.is_some() => 1,
+            _ if !is_driven || self.program.tests.is_some() => 1,
             Some(&Raw { kind: RawKind::Int(count), .. }) => usize::try_from(count).unwrap_or(1).clamp(1, MAX_CLIENTS),
             _ => plan.clients.count,
         };
-        if let Some((disk, errors)) = root.get("disk").filter(|_| is_shared).map(|disk| parse_table(&[DISK], disk))
+        if let Some((disk, errors)) = root.get("disk").map(|disk| parse_table(&[DISK], disk))
             && errors.is_empty()
         {
             plan.disk.sync = disk.delay("sync");

@@ -8,7 +8,6 @@ use shaketable_sim::time::Span;
 
 use super::{Reader, entries, is_built_in_milestone, setting, text};
 use crate::programs::keys::{SYNC_STARTUP, is_list};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{READY, Software};
 use crate::programs::spec::service::Service;
 use crate::programs::spec::template::CommandLine;
@@ -70,7 +69,7 @@ impl Reader {
             start.map_or(init.is_some() || self.needs_startup(), |_| args.choice("start") == "ready");
         if setting(raw, "start-timeout").is_some() {
             self.program.start_timeout = args.span("start-timeout");
-        } else if self.program.model.has(Feature::AdaptiveStartTimeout) {
+        } else {
             self.program.start_timeout = (self.slowest_start() + START_MARGIN).clamp(START_TIMEOUT, MAX_START_TIMEOUT);
         }
         if let Some(place) = setting(raw, SYNC_STARTUP).filter(|_| !self.program.starts_ready) {

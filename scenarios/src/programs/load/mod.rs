@@ -29,7 +29,6 @@ use shaketable_sim::run::Coverage;
 use super::keys::search::CLOCK_READINGS;
 use super::keys::{EXPENDABLE, LIMITS, MAELSTROM, is_list};
 use super::spec::addresses::mentions_address;
-use super::spec::execution_model::{self, ExecutionModel, Feature};
 use super::spec::maelstrom::Options;
 use super::spec::paths::Paths;
 use super::spec::program::{Group, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
@@ -40,6 +39,9 @@ pub(super) use test_commands::configures_clients;
 
 /// The name of the nodes that are in no group.
 const SERVER: &str = "server";
+
+/// The default memory of a machine.
+const MEMORY_MIB: u64 = 8192;
 
 /// The default limit on open files.
 const OPEN_FILES: u64 = 4096;
@@ -98,7 +100,6 @@ pub(super) fn load<'a>(
         return Err(errors);
     }
     Options::complete(&mut args, root);
-    execution_model::pin(&mut args, root);
     let paths = Paths::new(base_directory(root, file));
     if let Some(directory) = raw.get("directory").filter(|_| !paths.base.is_dir()) {
         return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
@@ -152,11 +153,8 @@ impl Draft<'_> {
 fn settings(args: &Args, file: &Path, paths: Paths, redaction: Redaction) -> Program {
     let defaults = Args::defaults(LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
-    let model = ExecutionModel::of(args);
-    let default_memory = if model.has(Feature::Overcommit) { 8192 } else { 4096 };
     Program {
         file: file.to_owned(),
-        model,
         maelstrom: Options::of(args).filter(|_| args.choice("interface") == MAELSTROM),
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
         client: None,
@@ -186,7 +184,7 @@ fn settings(args: &Args, file: &Path, paths: Paths, redaction: Redaction) -> Pro
         timer_slack: args.span("timer-slack"),
         enosys: args.get("enosys").map_or_else(Vec::new, |_| args.names("enosys").to_vec()),
         limits: Limits {
-            memory: limits.get("memory-mib").map_or(default_memory, |_| limits.count("memory-mib")) << 20,
+            memory: limits.get("memory-mib").map_or(MEMORY_MIB, |_| limits.count("memory-mib")) << 20,
             disk: limits.count("disk-mib") << 20,
             threads: limits.count("threads") as usize,
             files: limits.get("open-files").map_or(OPEN_FILES, |_| limits.count("open-files")),

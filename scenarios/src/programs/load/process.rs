@@ -9,7 +9,6 @@ use shaketable_sim::time::Span;
 
 use super::{Reader, text};
 use crate::programs::keys::START_DATE;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::Process;
 use crate::programs::spec::start_date::StartDate;
 use crate::programs::spec::text::printable;
@@ -45,8 +44,7 @@ impl Reader {
             let place =
                 raw.get("groups").and_then(|groups| groups.get(group.name)?.get("process")).filter(|_| index > 0);
             let table = place.map_or(&no_args, |_| args.table("groups").table(group.name).table("process"));
-            let is_container =
-                self.program.model.has(Feature::ContainerProcess) && group.software.container.image.is_some();
+            let is_container = group.software.container.image.is_some();
             self.program.groups[index].software.process = self.process(is_container, table, place);
         }
     }
@@ -86,8 +84,7 @@ impl Reader {
             return self.errors.push(place.error("expected a date from 2025-01-01 to 2099-12-31"));
         };
         // The date cannot be recorded if a list has its name.
-        let follows_images = self.program.model.has(Feature::StartDateOfImages)
-            && !matches!(args.get(START_DATE), Some(Value::Table(_)));
+        let follows_images = !matches!(args.get(START_DATE), Some(Value::Table(_)));
         let images = self.program.groups.iter().filter_map(|group| group.software.container.image.as_ref());
         let dates = images.filter_map(|image| StartDate::after(image.config.created.as_ref()?));
         self.program.start_date = dates.filter(|_| follows_images).fold(stated, StartDate::max);

@@ -15,7 +15,6 @@ use super::config::Config;
 use super::host::Host;
 use super::io::{Action, Io};
 use super::properties::{RUST_PANIC, panic_advice};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::test_commands::operation::{Ending, Start};
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, IMAGE_TEMPLATES, Kind, Launch, TestCommand, Tests};
 use crate::programs::spec::text::printable;
@@ -90,11 +89,6 @@ impl Running {
             lines.splice(HEAD..HEAD + middle, [format!("… (the trace has {} more)", self.omitted + middle as u64)]);
         }
         lines
-    }
-
-    /// Returns the lines that are searched for the message of a failure.
-    fn searched(&self) -> Vec<String> {
-        if self.config.program.model.has(Feature::RunnerMessages) { self.output.clone().into() } else { self.excerpt() }
     }
 
     fn story(&self, what: &str) -> String {
@@ -197,7 +191,7 @@ impl Jobs {
         let Some(running) = self.running.get(&job) else { return false };
         // `during` and `after` are ordinary test suites, which may crash a process on purpose.
         if running.command().template().is_some() {
-            running.note_symptom("had a crash", running.searched(), io);
+            running.note_symptom("had a crash", running.output.clone().into(), io);
             let story = running.story(&format!("had a crash: {description}"));
             io.actions.push(Action::Property(running.command().property(PropertyState::Violated(story))));
         } else {
@@ -268,7 +262,7 @@ impl Jobs {
                 Some(running) => match running.excuse {
                     Some(excuse) => running.end(excuse, None, io),
                     None => {
-                        running.note_symptom(&status.to_string(), running.searched(), io);
+                        running.note_symptom(&status.to_string(), running.output.clone().into(), io);
                         running.end(&status.to_string(), Some(Ending::Failed), io);
                     }
                 },

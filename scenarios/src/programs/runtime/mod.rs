@@ -29,7 +29,6 @@ use super::keys::SYNC_STARTUP;
 use super::keys::search::{RACE_SCRIPT, TEMPLATE_ERROR};
 use super::machine::inputs::{self, Tracker};
 use super::machine::{observer, payloads, refusals, snapshots};
-use super::spec::execution_model::Feature;
 use super::spec::program::Program;
 use super::spec::redaction::Redaction;
 use super::spec::test_commands::selection;
@@ -37,6 +36,7 @@ use super::startup::boot::{Booted, boot};
 use super::startup::rehearsal::{Problem, rehearse};
 use super::workload::{maelstrom, test_commands};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
+use crate::runtime::cause::{Cause, NeededFault};
 use crate::runtime::executions::Purpose;
 use crate::runtime::identity::SystemIdentity;
 use crate::runtime::provenance::{FileHash, Provenance};
@@ -117,18 +117,15 @@ impl Supervised {
     }
 
     /// Masks the secrets in a result, and derives the cause of its violation.
-    fn conclude_cause(&self, outcome: &mut Outcome<AnyService>, needed_fault: Option<&str>) {
+    fn conclude_cause(&self, outcome: &mut Outcome<AnyService>, needed_fault: Option<NeededFault>) {
         let Outcome { run, diagnosis } = outcome;
         self.redaction().mask_results(run, diagnosis);
         let symptom = diagnosis.symptom.as_ref().filter(|_| matches!(run.verdict, Verdict::Violation(_)));
         // The control of a suite has named the cause already.
-        diagnosis.cause = match (
-            needed_fault,
-            diagnosis.cause.take().or_else(|| symptom.and_then(|symptom| cause::of(symptom, self.program.model))),
-        ) {
-            (Some(fault), Some(message)) => Some(format!("{fault}: {message}")),
-            (fault, message) => message.or(fault.map(str::to_owned)),
-        };
+        let cause = Cause::of(diagnosis).cloned().or_else(|| symptom.map(cause::from_symptom)).unwrap_or_default();
+        if needed_fault.is_some() || cause.detail.is_some() {
+            Cause { needed_fault, ..cause }.report(diagnosis);
+        }
     }
 
     /// Declares the log properties that matched no line, and counts the run's final verdict.
@@ -288,10 +285,7 @@ impl Runtime for Supervised {
     }
 
     fn with_synced_startup(&self, args: &Args) -> Option<Args> {
-        let is_open = self.program.model.has(Feature::SyncedStartup)
-            && self.program.starts_ready
-            && !self.program.has_services()
-            && args.get(SYNC_STARTUP).is_none();
+        let is_open = self.program.starts_ready && !self.program.has_services() && args.get(SYNC_STARTUP).is_none();
         is_open.then(|| {
             let mut varied = args.clone();
             varied.set(SYNC_STARTUP, Value::Flag(true));
@@ -300,7 +294,7 @@ impl Runtime for Supervised {
     }
 
     fn ends_at_wrong_response(&self) -> bool {
-        self.program.model.has(Feature::EarlyVerdicts) && self.program.maelstrom.is_none()
+        self.program.maelstrom.is_none()
     }
 
     fn largest_value(&self, setting: &Setting<'_>) -> Option<u64> {
@@ -328,7 +322,7 @@ impl Runtime for Supervised {
     }
 
     fn recovery_bound(&self) -> Span {
-        if !self.program.model.has(Feature::LongRecovery) || self.program.maelstrom.is_some() {
+        if self.program.maelstrom.is_some() {
             return InProcess.recovery_bound();
         }
         // A service may need as long for a restart as for its first start.
@@ -351,7 +345,7 @@ impl Runtime for Supervised {
     }
 
     fn checks_setup(&self) -> bool {
-        self.program.model.has(Feature::SetupCheck) && self.program.maelstrom.is_none()
+        self.program.maelstrom.is_none()
     }
 
     fn mask(&self, text: &mut String) {

@@ -6,14 +6,12 @@
 //!   check of its history.
 //! - `discovery` holds what services do without faults, such as serving a `probe_target`.
 //! - `template`, `paths` and `search_path` turn commands into those of one machine.
-//! - `execution_model` says which features a version has.
 //! - `redaction` masks the values of the user's variables in their output.
 
 pub(super) mod addresses;
 pub(super) mod consensus;
 pub(super) mod container;
 pub(super) mod discovery;
-pub(super) mod execution_model;
 pub(super) mod maelstrom;
 pub(super) mod model_check;
 pub(super) mod operations;

@@ -16,7 +16,6 @@ use shaketable_sim::time::Span;
 
 use super::container::Container;
 use super::discovery::Discovery;
-use super::execution_model::{ExecutionModel, Feature};
 use super::maelstrom::Options;
 use super::model_check::ModelCheck;
 use super::operations::Templates;
@@ -57,8 +56,6 @@ pub(in crate::programs) struct Program {
     pub(in crate::programs) file: PathBuf,
     /// Masks the user's variables in the output of its programs.
     pub(in crate::programs) redaction: Redaction,
-    /// The version of the execution model, which selects defaults and checks.
-    pub(in crate::programs) model: ExecutionModel,
     /// `None` if the programs use sockets.
     pub(in crate::programs) maelstrom: Option<Options>,
     /// The first group has all nodes that the others leave.
@@ -156,14 +153,9 @@ impl Program {
         }
     }
 
-    /// Returns whether restart loops, early exits and crashes of child processes are violations.
-    pub(in crate::programs) fn checks_life_cycle(&self) -> bool {
-        self.model.has(Feature::LifeCycleChecks)
-    }
-
-    /// Returns whether the machines have the parts of Antithesis's interface that version 2 lacks.
+    /// Returns whether the machines have all of Antithesis's interface.
     pub(in crate::programs) fn supports_harness(&self) -> bool {
-        self.model.has(Feature::Harness) && self.maelstrom.is_none()
+        self.maelstrom.is_none()
     }
 
     pub(in crate::programs) fn suite(&self) -> Option<&TestCommand> {
@@ -172,7 +164,7 @@ impl Program {
 
     /// Selects Shaketable's own output, which programs must not find among their files.
     pub(in crate::programs) fn own_files(&self) -> PathFilter {
-        PathFilter((self.model.has(Feature::HiddenOutput)).then_some(own_files::is_own))
+        PathFilter(Some(own_files::is_own))
     }
 
     /// Returns whether the copies of a container's bind mounts omit a file.

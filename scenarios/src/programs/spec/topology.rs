@@ -7,7 +7,6 @@ use std::ops::Range;
 use shaketable_sim::rng::Delay;
 use shaketable_sim::time::Span;
 
-use super::execution_model::Feature;
 use super::program::{Group, Program};
 use super::service::{NetworkMode, Networking, Service};
 
@@ -19,19 +18,9 @@ impl Program {
         self.services().any(|service| service.rules.is_service)
     }
 
-    /// Returns whether the state of a service's dependencies affects its restarts and checks.
-    pub(in crate::programs) fn tracks_peers(&self) -> bool {
-        self.model.has(Feature::PeerTracking) && self.has_services()
-    }
-
-    /// Returns whether periodic requests must succeed after the heal, instead of getting any data.
-    pub(in crate::programs) fn checks_responses(&self) -> bool {
-        self.model.has(Feature::SuccessfulResponses) && self.has_services()
-    }
-
     /// Returns the default latency between nodes, unless it is the simulator's.
     pub(in crate::programs) fn lan_delay(&self) -> Option<Delay> {
-        (self.model.has(Feature::LanLatency) && self.has_services()).then_some(LAN)
+        self.has_services().then_some(LAN)
     }
 
     pub(in crate::programs) fn services(&self) -> impl Iterator<Item = &Service> {
@@ -82,17 +71,12 @@ impl Program {
 
     /// Returns whether machines have networks, ICMP, rotating DNS answers and shared sockets.
     pub(in crate::programs) fn has_docker_networks(&self) -> bool {
-        self.model.has(Feature::DockerNetworks) && self.maelstrom.is_none()
+        self.maelstrom.is_none()
     }
 
-    /// Returns whether services have the subnets, routes and neighbours of containers.
-    pub(in crate::programs) fn has_bridges(&self) -> bool {
-        self.model.has(Feature::MeasuredNetworks) && self.has_docker_networks()
-    }
-
-    /// Returns whether a machine is such a service.
+    /// Returns whether a machine has the subnet, routes and neighbours of a container.
     pub(in crate::programs) fn is_on_bridge(&self, machine: usize, nodes: usize) -> bool {
-        self.has_bridges() && self.instance(machine, nodes).is_some()
+        self.has_docker_networks() && self.instance(machine, nodes).is_some()
     }
 
     /// Describes the members and aliases of each network. It omits the networks' names, which
@@ -144,7 +128,7 @@ impl Program {
     /// Returns whether a machine's network interface exists only while its program runs. That of a
     /// shared namespace outlives its members.
     pub(in crate::programs) fn has_endpoint(&self, machine: usize, nodes: usize) -> bool {
-        if machine >= nodes || !self.model.has(Feature::FreshContainers) {
+        if machine >= nodes {
             return false;
         }
         let service = &self.group_of(machine, nodes).software.service;

@@ -10,7 +10,6 @@ use super::Startup;
 use crate::programs::machine::probes::Probes;
 use crate::programs::machine::traffic::Series;
 use crate::programs::spec::discovery::POLLING_INTERVAL;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::probe_target::{Target, Tolerance};
 
 /// A port that opens later than this after the start-up is not waited for.
@@ -25,13 +24,11 @@ impl Startup<'_> {
         for (node, member) in NodeId::all(self.config.nodes).zip(&mut self.members) {
             let ports = self.config.software(node).service.published.iter();
             let tcp = ports.clone().copied().map(Target::tcp);
-            let model = self.config.program.model;
-            let tolerance = if model.has(Feature::BaselineProbes) { Tolerance::Direct } else { Tolerance::Redirects };
-            let root = |&port| Target { path: Some("/".to_owned()), tolerance, ..Target::tcp(port) };
+            let root = |&port| Target { path: Some("/".to_owned()), tolerance: Tolerance::Direct, ..Target::tcp(port) };
             let http = ports.filter(|_| tries_http).map(root);
             let address = self.config.program.address(node.index(), self.config.nodes);
-            member.guest.probes = Probes::new((address, model), tcp.chain(http).collect(), true, member.clock);
-            if self.config.program.shares_discovery() {
+            member.guest.probes = Probes::new(address, tcp.chain(http).collect(), true, member.clock);
+            if self.config.program.has_services() {
                 member.guest.probes.postpone_requests();
             }
         }
@@ -40,8 +37,7 @@ impl Startup<'_> {
     /// Returns how long tests wait for a published port. A database may initialize itself first.
     fn port_timeout(&self) -> Option<Span> {
         let program = &self.config.program;
-        (program.tests.is_some() && program.model.has(Feature::HostPorts))
-            .then(|| program.start_timeout.max(LATEST_PORT))
+        program.tests.is_some().then(|| program.start_timeout.max(LATEST_PORT))
     }
 
     /// Continues the discovery until all published ports are open.

@@ -146,8 +146,6 @@ pub(in crate::programs) fn boot(
     refusals::reset();
     let wanted = Observe { failures: true, ..Observe::default() };
     let mut startup = observer::with_outputs(wanted, || Startup::new(&config, &cluster, setting.seed))?;
-    // No run follows, so this also suits older versions of the execution model.
-    startup.stops_at_crash_loop = true;
     let (mut failures, mut ending, mut seen) = (Failures::default(), None, BTreeSet::new());
     let time = startup.run(&mut |time, node, action| match action {
         Action::Log(line) => {

@@ -25,7 +25,7 @@ pub(super) enum Probing {
 
 impl Probing {
     pub(super) fn new(config: &Config) -> Probing {
-        match config.program.shares_discovery() {
+        match config.program.has_services() {
             true => Probing::Connecting { open: 0, since: Span::ZERO },
             false => Probing::Requesting { is_late: false },
         }

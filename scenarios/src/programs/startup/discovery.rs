@@ -19,7 +19,6 @@ use crate::programs::machine::config::Config;
 use crate::programs::machine::io::Action;
 use crate::programs::machine::observer;
 use crate::programs::spec::discovery::{Discovery, POLLING_INTERVAL, Scope};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::probe_target::Target;
 use crate::programs::spec::service::Restart;
 use crate::programs::spec::test_commands::IMAGE_TEMPLATES;
@@ -112,7 +111,7 @@ impl Observations {
 /// Runs the services. The commands of the result are all executables in the templates' directories.
 pub(in crate::programs) fn discover(config: &Config, scope: Scope) -> Result<Discovery, Error> {
     // A request may change the state that a workload checks.
-    let tries_http = defers_http(config, scope) || (!scope.is_driven && config.program.tests.is_none());
+    let tries_http = scope.is_driven || (!scope.is_driven && config.program.tests.is_none());
     let has_ports = config.program.services().any(|service| !service.published.is_empty());
     let (found, exits) = explore(config, scope, tries_http)?;
     if !tries_http || !has_ports || !exits.follow_requests() {
@@ -121,11 +120,6 @@ pub(in crate::programs) fn discover(config: &Config, scope: Scope) -> Result<Dis
     // A server with another protocol may not survive the request.
     let (undisturbed, own_exits) = explore(config, scope, false)?;
     Ok(if own_exits.severity() < exits.severity() { undisturbed } else { found })
-}
-
-/// Returns whether HTTP probes wait for the end of a workload, which does not run here.
-fn defers_http(config: &Config, scope: Scope) -> bool {
-    scope.is_driven && config.program.model.has(Feature::BaselineProbes)
 }
 
 struct Exits {
@@ -188,7 +182,7 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
     let has_workload =
         scope.is_driven || config.program.tests.is_some() || found.setup.is_some() || !seen.asserting.is_empty();
     // Services that check themselves never end their workload.
-    let is_deferred = defers_http(config, scope) && found.setup.is_none() && seen.asserting.is_empty();
+    let is_deferred = scope.is_driven && found.setup.is_none() && seen.asserting.is_empty();
     let ports = startup.working_ports(seen.origin, !has_workload || is_deferred);
     if found.setup.is_none() {
         // A run that sends the requests itself waits for their responses, and for no closed port.

@@ -28,7 +28,6 @@ use shaketable_sim::time::{Instant, Span};
 use super::machine::config::Config;
 use super::machine::guest::{Checking, Cluster, Guest};
 use super::machine::io::{Action, Io, Wire};
-use super::spec::execution_model::Feature;
 use super::spec::program::READY;
 use super::spec::service::Service;
 use super::spec::template::CommandLine;
@@ -85,8 +84,6 @@ pub(super) struct Startup<'a> {
     /// The discovery does not know which properties the scenario disables, so none ends it.
     is_discovery: bool,
     probing: Probing,
-    /// Whether a service that keeps failing ends the start-up before its timeout.
-    stops_at_crash_loop: bool,
 }
 
 fn io(clock: Instant, rng: &mut Stream) -> Io<'_> {
@@ -120,7 +117,6 @@ impl<'a> Startup<'a> {
             loads_clients,
             is_discovery: false,
             probing: Probing::new(config),
-            stops_at_crash_loop: config.program.model.has(Feature::CrashLoops),
         };
         startup.power_on(Startup::machines(config))?;
         Ok(startup)
@@ -134,7 +130,7 @@ impl<'a> Startup<'a> {
             let mut guest =
                 Guest::power_on(self.config, self.cluster, node, true, &mut io(clock + self.now, &mut self.rng))?;
             guest.checking = Checking::UntilHealthy;
-            if self.config.program.shares_discovery() {
+            if self.config.program.has_services() {
                 guest.probes.postpone_requests();
             }
             let member = Member {
@@ -171,8 +167,7 @@ impl<'a> Startup<'a> {
             self.release()?;
             self.start_init()?;
             self.advance_probing();
-            let crash_loop = if self.stops_at_crash_loop { self.crash_loop() } else { None };
-            if let Some((node, why)) = self.failed_dependency().or(crash_loop) {
+            if let Some((node, why)) = self.failed_dependency().or_else(|| self.crash_loop()) {
                 report(self.now, node, Action::Abort(why));
                 break;
             } else if is_observed && self.ready_at.is_none() && self.awaited().is_none() {
@@ -203,7 +198,7 @@ impl<'a> Startup<'a> {
 
     /// Takes a ready cluster to time 0.
     fn complete(&mut self, end: Span, report: Report<'_>) -> Result<(), Error> {
-        if self.is_discovery && self.config.program.shares_discovery() {
+        if self.is_discovery && self.config.program.has_services() {
             // The runs may wait for longer, so a reseed or a sync here would set them apart.
             self.leave_snapshot();
             return self.run_first_command(end, report);

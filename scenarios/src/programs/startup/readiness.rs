@@ -6,7 +6,6 @@ use shaketable_sim::id::NodeId;
 
 use super::{INIT, Member, Startup, io};
 use crate::programs::machine::config::Config;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::Condition;
 
 /// Returns the order in which machines are created. The first whose image has files for a shared
@@ -14,7 +13,7 @@ use crate::programs::spec::service::Condition;
 pub(super) fn creation_order(config: &Config, mut machines: Vec<NodeId>) -> Vec<NodeId> {
     let mut mounts = machines.iter().flat_map(|machine| &config.software(*machine).container.mounts);
     let shares_volume = mounts.any(|mount| matches!(mount.source, Source::Volume(Volume { is_shared: true, .. })));
-    if !shares_volume || !config.program.model.has(Feature::MeasuredContainers) {
+    if !shares_volume {
         return machines;
     }
     let mut depths = vec![0; config.nodes];

@@ -9,7 +9,6 @@ use shaketable_sim::time::{Instant, Span};
 use super::{Member, Startup};
 use crate::programs::machine::config::Config;
 use crate::programs::machine::host::HeadStart;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 
 /// The longest wait for client programs to load. Slower ones continue after time 0.
@@ -23,14 +22,9 @@ const IDLE: Span = Span::millis(2);
 const DISCOVERY_INTERVAL: u64 = 1024;
 
 impl Program {
-    /// Returns whether its runs can restore a snapshot of the discovery.
-    pub(in crate::programs) fn shares_discovery(&self) -> bool {
-        self.model.has(Feature::SharedDiscovery) && self.has_services()
-    }
-
     /// Returns the first seed of the latest group, up to this seed, that boots like the discovery.
     pub(in crate::programs) fn discovered_group(&self, Seed(seed): Seed, seeds_per_startup: u64) -> Option<Seed> {
-        self.shares_discovery().then(|| Seed(seed - seed % (DISCOVERY_INTERVAL * seeds_per_startup)))
+        self.has_services().then(|| Seed(seed - seed % (DISCOVERY_INTERVAL * seeds_per_startup)))
     }
 }
 

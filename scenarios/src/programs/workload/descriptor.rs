@@ -32,7 +32,6 @@ use crate::programs::keys::search::BETWEEN_READINGS;
 use crate::programs::machine::config::Config;
 use crate::programs::spec::addresses::why_fixed;
 use crate::programs::spec::consensus::APPLIED;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
 use crate::programs::spec::test_commands::DEFAULT_WITHIN;
 
@@ -115,7 +114,7 @@ fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Propert
     let has_readiness = has_pattern(program, READY.name) || program.services().any(|service| service.has_readiness());
     let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
     let ready = (has_readiness || has_probes).then_some(READY_AFTER_HEAL);
-    let valid = (program.operations.is_some() && program.model.has(Feature::StrictResponses)).then_some(VALID_RESULTS);
+    let valid = program.operations.is_some().then_some(VALID_RESULTS);
     let elections = (program.consensus_checks().one_leader == Enforcement::Enforced).then_some(ELECTION_SAFETY);
     let optional = [ready, valid, elections].into_iter().flatten();
     protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(optional).chain(properties.iter().copied()).collect();
@@ -246,9 +245,8 @@ fn hosting(program: &Program) -> Hosting {
         checks_liveness: program.maelstrom.is_none_or(|options| options.checks_liveness),
         pins_clients: program.maelstrom.is_some_and(|options| options.pins_clients),
         // Maelstrom defines its own workloads.
-        verifies_recovery: program.model.has(Feature::VerifiedRecovery) && !is_maelstrom,
-        backs_off: program.model.has(Feature::FreeIdleTime) && !is_maelstrom,
-        backs_off_for_all: program.model.has(Feature::SharedBackoff),
+        verifies_recovery: !is_maelstrom,
+        backs_off: !is_maelstrom,
         membership: program
             .membership
             .as_ref()

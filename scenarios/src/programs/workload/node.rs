@@ -106,9 +106,7 @@ impl<S: Spec> ProgramNode<S> {
                 Action::Respond(id, response) => self.respond(id, &response, ctx),
                 Action::Log(line) => ctx.note(format!("log: {line}")),
                 Action::Property(event) => self.properties.push(event),
-                Action::Symptom(signature, symptom) => {
-                    self.cluster.note_symptom(signature, symptom, self.config.program.model)
-                }
+                Action::Symptom(signature, symptom) => self.cluster.note_symptom(signature, symptom),
                 Action::Program(event) => self.events.push(event),
                 Action::Reached(milestone) => ctx.reached(milestone),
                 Action::JobEnded { name, failure: None } => ctx.reached(Milestone { name, doc: "" }),

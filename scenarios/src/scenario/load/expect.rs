@@ -169,7 +169,7 @@ impl Parser<'_> {
             digest: digest?,
             version,
             signature,
-            cause,
+            cause: cause.as_deref().map(crate::stored::causes::read),
             has_minimal_faults: args.get("minimal-faults") == Some(&Value::Flag(true)),
             scenario,
             location,

@@ -10,7 +10,8 @@ use super::variables::Variables;
 use super::{overrides, raw};
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::PROGRAM;
-use crate::scenario::tables::{EXECUTION_MODEL, Tables};
+use crate::scenario::tables::Tables;
+use crate::stored::program_cases;
 
 #[cfg(feature = "programs")]
 use super::compose;
@@ -78,7 +79,7 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
         #[cfg(not(feature = "programs"))]
         return Err(ParamError::new(0..0, "Compose files need the feature `programs` of the crate `shaketable`"));
         #[cfg(feature = "programs")]
-        compose::scenario(&selection, text, tables)
+        compose::scenario(&selection, text)
     } else {
         (raw::read(text)?, Included::default())
     };
@@ -86,11 +87,7 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
     if !errors.is_empty() {
         return Ok((root, Included { errors, ..included }));
     }
-    if let RawKind::Table(entries) = &mut root.kind
-        && let Some(program) = entries.iter_mut().find(|entry| entry.key == PROGRAM)
-    {
-        assume_model(&mut program.value, tables);
-    }
+    program_cases::state_former_defaults(&mut root);
     #[cfg(feature = "programs")]
     let mut included = runs_programs(&root, tables)
         .then(|| compose::expand(&mut root, &selection, text))
@@ -112,13 +109,6 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
         set_default(&mut root, "nodes", nodes);
     }
     Ok((root, included))
-}
-
-/// Adds [`Tables::execution_model`] to `[program]`.
-pub(super) fn assume_model(program: &mut Raw, tables: &Tables) {
-    if let Some(version) = tables.execution_model {
-        set_default(program, EXECUTION_MODEL, Raw { at: program.at.clone(), kind: RawKind::Int(version.into()) });
-    }
 }
 
 /// Completes a scenario that has only tests, because a cluster needs a node. No fault affects that

@@ -21,6 +21,7 @@ use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
 use crate::programs::keys::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
+use crate::stored::{program_cases, program_identity};
 
 #[cfg(feature = "programs")]
 mod assumptions;
@@ -36,7 +37,7 @@ mod minimal;
 mod observations;
 mod overrides;
 mod program;
-pub(super) mod raw;
+pub(crate) mod raw;
 mod reactive;
 pub(super) mod safeguards;
 mod sections;
@@ -60,7 +61,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
     let file = &Selection::of(path).file;
     let (root, implied::Included { mut files, errors, notes, variables, .. }) =
         implied::read(path, text, tables).map_err(|error| Diagnostics::new(file, text, vec![error]))?;
-    tell_once(notes);
+    tell_once(notes + program_cases::note(&root));
     let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess };
     if parser.errors.is_empty()
         && let Some(mut scenario) = parser.scenario(path, text)
@@ -68,7 +69,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
     {
         if !files.is_empty() && scenario.recorded.is_none() {
             // Shards and hunts identify a scenario by its text, which must cover the services.
-            scenario.text += &format!("\n\n# {}\n", program::identifying_keys(&scenario.config));
+            scenario.text += &format!("\n\n# {}\n", program_identity::identifying_keys(&scenario.config));
         }
         variables.apply(&mut scenario, root.get(PROGRAM));
         scenario.source = Source::of(&scenario, text);

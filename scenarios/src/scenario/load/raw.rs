@@ -11,7 +11,7 @@ use toml::de::{DeString, DeTable, DeValue};
 ///
 /// # Errors
 /// If it is not valid TOML: the first position at which it is not.
-pub(in crate::scenario) fn read(text: &str) -> Result<Raw, ParamError> {
+pub(crate) fn read(text: &str) -> Result<Raw, ParamError> {
     match DeTable::parse(text) {
         Ok(table) => Ok(Raw { at: 0..0, kind: entries(table.get_ref()) }),
         Err(error) => {

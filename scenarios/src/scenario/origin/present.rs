@@ -19,6 +19,7 @@ use crate::scenario::Scenario;
 use crate::scenario::files::{EXAMPLES, read_or_embedded};
 use crate::scenario::load::{is_saved_case, load, raw};
 use crate::scenario::tables::Tables;
+use crate::stored::program_cases;
 
 /// Which saved cases take their settings from their origin.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -211,25 +212,18 @@ impl<'a> CaseFile<'a> {
         Ok((origin.name(), text.ok_or(StoredCopy::OriginGone)?))
     }
 
-    /// Returns the tables for its origin. The settings that a Compose file implies, and those that
-    /// a discovery finds, depend on the execution model, so the origin gets that of the case.
-    fn origin_tables(&self) -> Tables {
-        #[cfg(feature = "programs")]
-        return Tables { execution_model: crate::programs::older_version(&self.root), ..*self.tables };
-        #[cfg(not(feature = "programs"))]
-        *self.tables
-    }
-
-    fn settings_of(&self, origin: &Scenario) -> Option<Settings> {
-        let base = self.fingerprint().unwrap_or_default();
-        Some(origin.settings()?.without_model(self.origin_tables().execution_model, &base))
+    /// Returns the hashes against which a change of the origin is found.
+    fn base(&self, present: &Settings) -> Option<Fingerprint> {
+        let keeps = |key: &[&str], is_in_origin| program_cases::keeps(&self.root, key, is_in_origin);
+        Some(self.fingerprint()?.without_changes(&Settings::of(&self.root), present, &keeps))
     }
 
     /// Loads the origin, and returns whether its settings or its images have changed. Only then is
     /// its discovery repeated, which runs its programs.
     fn load_origin(&self, stored: &Settings, (path, text): &Origin, color: bool) -> Result<(Scenario, bool), String> {
         let is_unchanged = |origin: &Scenario| {
-            let Some((base, present)) = self.fingerprint().zip(self.settings_of(origin)) else { return false };
+            let Some(present) = origin.settings() else { return false };
+            let Some(base) = self.base(&present) else { return false };
             let merged = stored.merge(&base, &present.with_discovery_of(stored));
             let files = self.recorded_lines("files");
             // A case cannot tell whether the value of a variable has changed.
@@ -238,10 +232,9 @@ impl<'a> CaseFile<'a> {
                 && merged.settings.differences(&Settings::of(&self.root)).is_empty()
                 && origin.runtime.images().iter().all(|image| files.contains(&&*image.to_string()))
         };
-        let tables = self.origin_tables();
-        match load(path, text, &Tables { needs_discovery: false, ..tables }) {
+        match load(path, text, &Tables { needs_discovery: false, ..*self.tables }) {
             Ok(origin) if is_unchanged(&origin) => Ok((origin, false)),
-            _ => load(path, text, &tables).map(|origin| (origin, true)).map_err(|wrong| wrong.render(color)),
+            _ => load(path, text, self.tables).map(|origin| (origin, true)).map_err(|wrong| wrong.render(color)),
         }
     }
 
@@ -264,7 +257,7 @@ impl<'a> CaseFile<'a> {
             return Err(with_help(format!("error: the case needs a test suite, and {origin_name} has none\n")));
         }
         let protocol = self.root.get("protocol").and_then(as_text).and_then(|name| name.split('/').next());
-        let present = self.settings_of(&origin).filter(|_| !has_changed || protocol == Some(origin.protocol.name));
+        let present = origin.settings().filter(|_| !has_changed || protocol == Some(origin.protocol.name));
         let present = present
             .ok_or_else(|| with_help(format!("error: {origin_name} is no scenario of the case's protocol\n")))?;
         for bound in stored.missing_bounds(&present) {
@@ -272,7 +265,7 @@ impl<'a> CaseFile<'a> {
         }
         let (mut text, mut changed) = (self.text.to_owned(), Vec::new());
         if has_changed {
-            let base = self.fingerprint().unwrap_or_else(|| stored.assumed_base(&present));
+            let base = self.base(&present).unwrap_or_else(|| stored.assumed_base(&present));
             let Merged { settings, overridden, .. } = stored.merge(&base, &present);
             if !overridden.is_empty() {
                 let keys = overridden.join(", ").replace(char::is_control, " ");
@@ -288,9 +281,8 @@ impl<'a> CaseFile<'a> {
         };
         let mut case = if has_changed { loaded.map_err(misfit)? } else { loaded? };
         let recorded = case.recorded.as_mut().expect("the file has a record");
-        if has_changed {
-            recorded.origin.fingerprint = present.fingerprint();
-        }
+        recorded.origin.fingerprint =
+            self.base(&present).filter(|_| !has_changed).unwrap_or_else(|| present.fingerprint());
         #[cfg(feature = "programs")]
         if origin.protocol.hosted {
             recorded.standing.stale_image =
@@ -354,9 +346,9 @@ impl Scenario {
             self.recorded.as_ref().filter(|record| record.standing.stored_copy == Some(StoredCopy::Wanted))?;
             let case = CaseFile::parse(&self.path, &self.text, tables)?;
             let ((path, text), stored) = (case.origin().ok()?, Settings::of(&case.root));
-            let origin = load(&path, &text, &case.origin_tables()).ok()?;
-            let present = case.settings_of(&origin)?.with_discovery_of(&stored);
-            Some(stored.merge(&case.fingerprint()?, &present).settings.differences(&stored))
+            let origin = load(&path, &text, tables).ok()?;
+            let present = origin.settings()?.with_discovery_of(&stored);
+            Some(stored.merge(&case.base(&present)?, &present).settings.differences(&stored))
         };
         if changes().is_some_and(|keys| !keys.is_empty()) {
             tell_once(format!(

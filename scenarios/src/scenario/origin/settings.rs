@@ -11,7 +11,6 @@ use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::PROGRAM;
 use crate::scenario::case_record::read_digest;
-use crate::scenario::tables::EXECUTION_MODEL;
 
 /// The keys that state the faults, their timeline and the failure. They stay in the case, apart
 /// from its [bounds](Settings::is_bound).
@@ -53,6 +52,24 @@ impl Fingerprint {
     pub(crate) fn lines(&self) -> Vec<String> {
         let line = |hashes: &[u64]| Vec::from_iter(hashes.iter().map(|hash| format!("{hash:016x}"))).join(" ");
         self.0.chunks(HASHES_PER_LINE).map(line).collect()
+    }
+
+    /// Gives the keys that a `case` keeps their `present` values, so that they seem unchanged.
+    /// `keeps` gets a key, and whether the origin has it.
+    pub(super) fn without_changes(
+        mut self,
+        case: &Settings,
+        present: &Settings,
+        keeps: &dyn Fn(&[&str], bool) -> bool,
+    ) -> Fingerprint {
+        for own in &case.0 {
+            let new = present.get(&own.key);
+            if keeps(&Vec::from_iter(own.key.iter().map(String::as_str)), new.is_some()) {
+                self.0.retain(|hash| hash >> 32 != own.hash >> 32);
+                self.0.extend(new.map(|new| new.hash));
+            }
+        }
+        self
     }
 
     /// Returns whether the key of `setting` had the same value as in `settings`, or none in both.
@@ -172,17 +189,6 @@ impl Settings {
     pub(super) fn with_discovery_of(mut self, case: &Settings) -> Settings {
         let missing = case.0.iter().filter(|setting| setting.is_discovered() && self.get(&setting.key).is_none());
         self.0.extend(Vec::from_iter(missing.cloned()));
-        self
-    }
-
-    /// Removes the version of the execution model that an origin has only taken from its case.
-    pub(super) fn without_model(mut self, version: Option<u64>, base: &Fingerprint) -> Settings {
-        let is_assumed = |setting: &Setting| {
-            setting.is_below(&[PROGRAM, EXECUTION_MODEL])
-                && version.is_some_and(|version| setting.value.kind == RawKind::Int(version.into()))
-                && !base.0.contains(&setting.hash)
-        };
-        self.0.retain(|setting| !is_assumed(setting));
         self
     }
 

@@ -17,6 +17,7 @@ use super::{Event, Hunt, ledger};
 use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::runner::Runner;
 use crate::registry::AnyService;
+use crate::runtime::cause::Cause;
 use crate::runtime::fault_classes::classes_in;
 use crate::runtime::story;
 use crate::runtime::{Cancelled, RunCost};
@@ -27,10 +28,10 @@ use crate::sweep::causes::MAX_CAUSES;
 use crate::sweep::confirmation::{Start, deferred_signature, execute_case};
 
 /// Returns the cause under which a failure is counted.
-pub(super) fn counted_cause(state: &State, cause: Option<&str>) -> String {
+pub(super) fn counted_cause(state: &State, cause: Option<&Cause>) -> String {
     let has_room = state.separates_failures || !has_max_causes(state);
-    let is_kept = |cause: &&str| has_room || state.finds.iter().any(|other| other.cause == *cause);
-    cause.filter(is_kept).unwrap_or_default().to_owned()
+    let is_kept = |cause: &String| has_room || state.finds.iter().any(|other| other.cause == *cause);
+    cause.map(Cause::to_string).filter(is_kept).unwrap_or_default()
 }
 
 /// Returns whether a finding without a cause may stand for the failures beyond the limit.
@@ -42,7 +43,7 @@ impl Hunt<'_> {
     /// Looks up the failure of a run, as [`State::find`] does. Returns `None` if it has none.
     pub(super) fn look_up(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<Result<usize, usize>> {
         let signature = attempt.failure().filter(|_| attempt.deterministic)?.signature;
-        let cause = counted_cause(&self.state, attempt.cause.as_deref());
+        let cause = counted_cause(&self.state, attempt.cause.as_ref());
         let needs = needs(&one.scenario, &attempt.run, one.origin.certainty());
         Some(
             self.state.find((&one.subject().protocol(), &signature, expects(&one.scenario, &signature), &cause), needs),
@@ -113,8 +114,7 @@ impl Hunt<'_> {
         if found.is_ok() {
             self.replace_kept(index, kept);
         } else {
-            let (expected, cause) =
-                (expects(scenario, &signature), counted_cause(&self.state, attempt.cause.as_deref()));
+            let (expected, cause) = (expects(scenario, &signature), counted_cause(&self.state, attempt.cause.as_ref()));
             self.state.finds.insert(index, Find::known(one.subject().protocol(), signature, expected, cause, kept));
         }
         // This is the cost of its confirmation.

@@ -22,6 +22,7 @@ use crate::input;
 use crate::output::terminal::tell;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::RunCost;
+use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
@@ -63,7 +64,7 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
                 // The state of an earlier release has the case without a cause.
                 let listed = state.finds.iter().find(|find| find.kept.evidence == evidence);
                 let cause =
-                    listed.map_or_else(|| counted_cause(state, diagnosis.cause.as_deref()), |find| find.cause.clone());
+                    listed.map_or_else(|| counted_cause(state, Cause::of(&diagnosis)), |find| find.cause.clone());
                 let kept = Kept::new(&case, &run, evidence, Certainty::Likely);
                 let kept = if expected { Kept { needs: Needs::default(), ..kept } } else { kept };
                 valid.insert(file_name(&path));

@@ -10,7 +10,7 @@ use super::finds::has_max_causes;
 use super::state::{Find, State};
 use crate::output::shell::quoted;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
-use crate::runtime::requests::covers;
+use crate::stored::causes::covers;
 
 impl State {
     /// Confirms the failure of each test, and keeps every cause. One failure normally stands for
@@ -125,9 +125,9 @@ mod tests {
         };
         let mut state = State::new(&[]);
         state.finds.extend((0..MAX_CAUSES).map(|cause| find("command/suite", cause.to_string())));
-        assert_eq!(counted_cause(&state, Some("new")), "");
+        assert_eq!(counted_cause(&state, Some(&crate::stored::causes::read("new"))), "");
         state.separate_failures();
-        assert_eq!(counted_cause(&state, Some("new")), "new");
+        assert_eq!(counted_cause(&state, Some(&crate::stored::causes::read("new"))), "new");
 
         for (signature, expected) in [("command/suite", None), ("log/panic", Some("a.md"))] {
             let waiver = Waiver {

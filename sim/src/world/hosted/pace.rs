@@ -15,7 +15,7 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn end_of_backoff(&self, client: ClientId, free: Instant) -> Instant {
-        let (Some(hosting), Some(heal)) = (self.hosting().filter(|hosting| hosting.backs_off), self.plan.heal) else {
+        let Some(heal) = self.plan.heal.filter(|_| self.hosting().is_some_and(|hosting| hosting.backs_off)) else {
             return free;
         };
         let own = self.clients[client.index()].unserved_since.map(|since| since + BACKOFF_AFTER);
@@ -24,7 +24,7 @@ impl Core<'_> {
             return own.map_or(free, |since| (free + pause(since)).min(heal.at));
         }
         // The wait that prolongs the run may be that of a node, or of only the reads.
-        let longest = self.oldest_wait().filter(|_| hosting.backs_off_for_all).map(|(since, _)| since);
+        let longest = self.oldest_wait().map(|(since, _)| since);
         own.into_iter().chain(longest).min().map_or(free, |since| free + pause(since.max(heal.at + heal.within)))
     }
 

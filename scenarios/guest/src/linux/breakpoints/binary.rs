@@ -10,7 +10,7 @@ use object::ReadCache;
 
 use super::coverage::Reached;
 use super::go;
-use crate::linux::tracing::elf::{Elf, demangle, demangle_cpp};
+use crate::linux::tracing::elf::{Elf, demangle};
 use crate::linux::x86_64::sites;
 
 /// The most bytes of code in one file, and in the cache.
@@ -35,12 +35,10 @@ pub(super) struct Function {
 }
 
 impl Function {
-    /// See [`Config::demangles_rust`](crate::Config::demangles_rust).
-    pub(super) fn name(&self, demangles_rust: bool) -> String {
+    pub(super) fn name(&self) -> String {
         match &self.symbol {
             symbol if symbol.is_empty() => format!("{:#x}", self.range.start),
-            symbol if demangles_rust => demangle(symbol),
-            symbol => demangle_cpp(symbol),
+            symbol => demangle(symbol),
         }
     }
 }

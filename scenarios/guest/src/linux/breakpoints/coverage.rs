@@ -55,10 +55,8 @@ pub(in crate::linux) fn note(module: &Module, address: u64) {
 }
 
 pub(crate) fn function_coverage() -> Vec<coverage::Binary> {
-    let function = |(one, flag): (&Function, &AtomicBool)| coverage::Function {
-        name: one.name(true),
-        is_reached: flag.load(Relaxed),
-    };
+    let function =
+        |(one, flag): (&Function, &AtomicBool)| coverage::Function { name: one.name(), is_reached: flag.load(Relaxed) };
     let binary = |file: &Arc<Reached>| coverage::Binary {
         path: file.path.lock().unwrap_or_else(PoisonError::into_inner).clone(),
         functions: file.functions.iter().zip(&file.flags).map(function).collect(),

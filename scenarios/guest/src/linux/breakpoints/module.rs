@@ -58,11 +58,11 @@ impl Module {
     }
 
     /// Returns the function, the file, and the address as `addr2line` takes it.
-    pub(in crate::linux) fn describe(&self, address: u64, demangles_rust: bool) -> String {
+    pub(in crate::linux) fn describe(&self, address: u64) -> String {
         let place = format!("{}+{:#x}", self.file_name(), address.wrapping_sub(self.bias));
         match self.function_at(address).map(|index| &self.binary.functions[index]) {
             Some(function) if !function.symbol.is_empty() => {
-                format!("in {:.160} at {place}", function.name(demangles_rust))
+                format!("in {:.160} at {place}", function.name())
             }
             _ => format!("at {place}"),
         }

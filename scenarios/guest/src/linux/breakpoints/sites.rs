@@ -28,7 +28,6 @@ pub(in crate::linux) struct Fault {
     pub(in crate::linux) rng: Stream,
     /// The traps of `libvoidstar.so` since the last system call.
     pub(in crate::linux) edge_traps: u64,
-    pub(in crate::linux) demangles_rust: bool,
 }
 
 impl Fault {
@@ -39,7 +38,7 @@ impl Fault {
     fn applies_to(&self, module: &Module, function: usize) -> bool {
         let function = &module.binary.functions[function];
         match &self.how.only {
-            Some(text) => module.file_name().contains(text) || function.name(self.demangles_rust).contains(text),
+            Some(text) => module.file_name().contains(text) || function.name().contains(text),
             None => !GO_RUNTIME.iter().any(|prefix| function.symbol.starts_with(prefix)),
         }
     }

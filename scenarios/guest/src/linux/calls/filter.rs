@@ -49,7 +49,7 @@ fn rule(entry: &Entry, argument: &str, test: Test, small: u64) -> Result<Seccomp
 /// Returns the instructions of the filter, as the kernel reads them. Only process 1 needs
 /// `traps_ids`, but its descendants inherit the filter.
 pub(in crate::linux) fn program(config: &Config, traps_ids: bool) -> Result<Vec<u8>, BackendError> {
-    let small = if config.overcommits { config.limits.memory.min(SMALL) } else { u64::MAX };
+    let small = config.limits.memory.min(SMALL);
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> = BTreeMap::new();
     for entry in entries().filter(|entry| matches!(entry.action, Action::Native) || !entry.native_if.is_empty()) {
         // An empty list of rules always matches.

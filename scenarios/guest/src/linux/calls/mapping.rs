@@ -33,8 +33,6 @@ impl Kernel {
     fn mapped_id(&self, mapping: &Mapping) -> Option<Id> {
         if self.data.contains(&mapping.name) {
             return Some(mapping.inode);
-        } else if !self.config.container.models_all_storage {
-            return None;
         }
         // For a file of an overlay, the numbers in `maps` depend on the host's kernel.
         let file =

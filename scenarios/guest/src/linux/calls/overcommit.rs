@@ -18,7 +18,7 @@ impl Kernel {
     /// Returns whether an allocation exceeds the memory, and reports the first one of a process.
     fn exceeds_memory(&mut self, call: &Call, bytes: u64) -> bool {
         let memory = self.config.limits.memory;
-        let exceeds = self.config.overcommits && bytes > memory;
+        let exceeds = bytes > memory;
         if exceeds && !std::mem::replace(&mut self.process(call.process).was_refused_memory, true) {
             let (process, wanted, memory) = (self.describe_process(call.process), bytes >> 20, memory >> 20);
             let refusal = format!("{process} was refused {wanted} MiB, because the machine has {memory} MiB");

@@ -59,7 +59,7 @@ impl Kernel {
         let container = &self.config.container;
         if !(0..=LAST_SIGNAL).contains(&signal) {
             return fail(EINVAL);
-        } else if !container.is_as_measured || !container.process.emulates_docker {
+        } else if !container.process.emulates_docker {
             return OK;
         } else if !self.credentials(call.tid).may_signal(&Credentials::of_program(&self.config)) {
             return fail(EPERM);

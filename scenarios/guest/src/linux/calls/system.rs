@@ -5,7 +5,6 @@ pub(in crate::linux) mod ipc;
 use nix::libc;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::sandbox::limits;
 use crate::linux::sandbox::root::KERNEL_RELEASE;
 use crate::linux::state::call::{Call, OK, Pointer, Reply, count, fail};
 use crate::linux::tracing::memory::to_bytes;
@@ -37,8 +36,8 @@ impl Kernel {
             0,
             0,
             0,
-            limits::memory(&self.config),
-            limits::memory(&self.config),
+            self.config.limits.memory,
+            self.config.limits.memory,
             0,
             0,
             0,

@@ -77,15 +77,12 @@ fn check_setup_flags(flags: u32) -> Result<(), Errno> {
 impl Kernel {
     /// Returns the file of a ring.
     fn ring_file(&self, call: &Call, fd: Fd) -> Result<Rc<File>, Failure> {
-        if !self.config.has_io_uring {
-            return Err(ENOSYS.into());
-        }
         self.check_open(call, fd)?;
         Ok(self.file(call, fd).filter(|file| file.device::<Ring>().is_some()).ok_or(EOPNOTSUPP)?)
     }
 
     pub(super) fn io_uring_setup(&mut self, call: &Call, entries: u32, parameters: Pointer) -> Reply {
-        if !self.config.has_io_uring || self.config.enosys.iter().any(|name| name == call.number.name()) {
+        if self.config.enosys.iter().any(|name| name == call.number.name()) {
             return fail(ENOSYS);
         }
         let mut bytes = call.memory.read(parameters, PARAMETERS)?;
@@ -137,7 +134,7 @@ impl Kernel {
         flags: u32,
         argument: (Pointer, u64),
     ) -> Reply {
-        if flags & !(GETEVENTS | SQ_WAKEUP_AND_WAIT | EXT_ARG) != 0 && self.config.has_io_uring {
+        if flags & !(GETEVENTS | SQ_WAKEUP_AND_WAIT | EXT_ARG) != 0 {
             self.refuse_feature(call, &format!("the flags {flags:#x} for entering a ring"), Attempt::Call);
             return fail(EINVAL);
         }

@@ -39,9 +39,6 @@ pub(super) struct Adoption {
 
 impl Adoption {
     pub(super) fn new(root: &Root, config: &Config) -> Adoption {
-        if !config.container.models_all_storage {
-            return Adoption::default();
-        }
         let empties_dev = config.container.image.is_some() && config.container.process.starts_fresh;
         let overlays = root.overlays.iter().map(|overlay| overlay.merged.device);
         let peers = root.shared.as_ref().map(|shared| {

@@ -27,7 +27,6 @@ pub(in crate::linux) type ResourceLimits = [[u64; 2]; 16];
 pub(in crate::linux) fn initial(config: &Config) -> ResourceLimits {
     let limits = &config.limits;
     std::array::from_fn(|resource| match resource as _ {
-        libc::RLIMIT_DATA if !config.overcommits => [limits.memory; 2],
         libc::RLIMIT_STACK => [8 << 20, UNLIMITED],
         libc::RLIMIT_CORE => [0, UNLIMITED],
         libc::RLIMIT_NOFILE => [limits.files, limits.max_files],
@@ -50,13 +49,12 @@ pub(in crate::linux) fn of_program(config: &Config) -> ResourceLimits {
 }
 
 /// Returns the `rlimit` with which the host's kernel enforces a soft limit.
-pub(in crate::linux) fn on_host(resource: Resource, soft: u64, config: &Config) -> Result<Vec<u8>, Error> {
+pub(in crate::linux) fn on_host(resource: Resource, soft: u64) -> Result<Vec<u8>, Error> {
     let hard = getrlimit(resource)?.1;
     // These two decide addresses and the results of allocations, so they must be exact.
     let (soft, flag) = match resource {
         // 0 would select the hard limit.
-        Resource::RLIMIT_DATA if config.overcommits => (soft.max(1), 'd'),
-        Resource::RLIMIT_DATA => (soft.clamp(1, config.limits.memory.max(1)), 'd'),
+        Resource::RLIMIT_DATA => (soft.max(1), 'd'),
         Resource::RLIMIT_STACK => (soft, 's'),
         _ => return Ok(to_bytes(&[soft.min(hard), hard])),
     };
@@ -69,9 +67,4 @@ pub(in crate::linux) fn on_host(resource: Resource, soft: u64, config: &Config) 
 /// Returns whether the host enforces a lower limit than the guest's `soft` one.
 pub(in crate::linux) fn is_lower_on_host(resource: Resource, soft: u64) -> bool {
     getrlimit(resource).is_ok_and(|(_, hard)| hard < soft)
-}
-
-/// Returns the size of the memory that guests see.
-pub(in crate::linux) fn memory(config: &Config) -> u64 {
-    if config.overcommits { config.limits.memory } else { 8 << 30 }
 }

@@ -169,7 +169,7 @@ impl Sandbox {
             // Real CPU time must not decide anything.
             let soft =
                 if resource == Resource::RLIMIT_CPU { UNLIMITED } else { of_program(config)[resource as usize][0] };
-            let value = on_host(resource, soft, config)?;
+            let value = on_host(resource, soft)?;
             self.call(Sysno::setrlimit, &[Number(resource as u64), Data(&value)])?;
         }
         Ok(())

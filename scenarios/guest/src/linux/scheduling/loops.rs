@@ -54,7 +54,7 @@ impl Kernel {
     pub(super) fn execute_code(&mut self, tid: Tid, signal: i32) -> Result<Progress, Error> {
         let budget = Budget {
             compute: self.config.limits.compute,
-            memory: self.config.overcommits.then_some(self.config.limits.memory),
+            memory: self.config.limits.memory,
             may_wait: self.threads.len() > 1 || self.signal_timers.next_expiry(self.time).is_some(),
         };
         let (thread, process) = self.task(tid);

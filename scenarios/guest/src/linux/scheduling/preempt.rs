@@ -29,9 +29,7 @@ const MAX_EDGE_TRAPS: u64 = 256;
 impl Kernel {
     pub(in crate::linux) fn change_preemption(&mut self, how: Option<&Preemption>) {
         let stream = |how: &Preemption| Seed(how.seed).stream(self.config.address);
-        let demangles_rust = self.config.demangles_rust;
-        self.breakpoints.fault =
-            how.map(|how| Fault { rng: stream(how), how: how.clone(), edge_traps: 0, demangles_rust });
+        self.breakpoints.fault = how.map(|how| Fault { rng: stream(how), how: how.clone(), edge_traps: 0 });
         for process in self.processes.values_mut() {
             (process.code.sites, process.code.stalls) = Default::default();
         }
@@ -131,16 +129,14 @@ impl Kernel {
 
     fn draw_stall(&mut self, tid: Tid, address: u64) -> Hit {
         let (now, is_active) = (self.time.now, self.is_preempting());
-        let Some((Fault { how, rng, demangles_rust, .. }, code, _)) = self.under_fault(tid) else {
+        let Some((Fault { how, rng, .. }, code, _)) = self.under_fault(tid) else {
             return Hit::Continue;
         };
         if !is_active || !rng.chance(how.rate) {
             return Hit::Continue;
         }
         let micros = how.by.sample(rng).as_nanos().div_ceil(1000).max(1);
-        let place = code
-            .module(address)
-            .map_or_else(|| "in generated code".to_owned(), |one| one.describe(address, *demangles_rust));
+        let place = code.module(address).map_or_else(|| "in generated code".to_owned(), |one| one.describe(address));
         let end = now.saturating_add(micros.saturating_mul(1000));
         let process = self.describe_process(self.threads[&tid].process);
         self.outputs.push(Output::Preempted(format!("thread {tid} of {process} for {micros}us {place}")));

@@ -102,7 +102,7 @@ pub(in crate::linux) fn demangle(name: &str) -> String {
     rustc_demangle::try_demangle(name).map_or_else(|_| demangle_cpp(name), |parsed| format!("{parsed:#}"))
 }
 
-pub(in crate::linux) fn demangle_cpp(name: &str) -> String {
+fn demangle_cpp(name: &str) -> String {
     let options = cpp_demangle::DemangleOptions::new().no_params().no_return_type();
     let parsed = name.starts_with("_Z").then(|| cpp_demangle::Symbol::new(name).ok()).flatten();
     parsed.and_then(|parsed| parsed.demangle_with_options(&options).ok()).unwrap_or_else(|| name.to_owned())

@@ -84,7 +84,7 @@ pub(in crate::linux) enum Progress {
 #[derive(Clone, Copy)]
 pub(in crate::linux) struct Budget {
     pub(in crate::linux) compute: Span,
-    pub(in crate::linux) memory: Option<u64>,
+    pub(in crate::linux) memory: u64,
     /// Whether another thread or a timer could end a loop.
     pub(in crate::linux) may_wait: bool,
 }
@@ -129,7 +129,7 @@ impl Monitor {
                     // A computation can keep a slice from ending for a long time.
                     crate::cancellation::check()?;
                     watchdog.tick(tracee.tid)?;
-                    if self.budget.memory.is_some_and(|most| resident_bytes(tracee.tid).is_ok_and(|used| used > most)) {
+                    if resident_bytes(tracee.tid).is_ok_and(|used| used > self.budget.memory) {
                         ptrace::interrupt(tracee.tid)?;
                         return Ok(Progress::OutOfMemory);
                     }

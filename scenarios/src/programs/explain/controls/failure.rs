@@ -11,9 +11,9 @@ use shaketable_verdicts::controls::failure::{self, Condition, Control, Facts, Ve
 use super::Examination;
 use super::clock_stalls::catch_ups;
 use crate::programs::keys::{CLOCK_FAULT_ADVICE, FILE_SYSTEM, SYNC_STARTUP};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::workload::test_commands::driver;
 use crate::registry::{Abort, AnyService, Diagnosis, Outcome};
+use crate::runtime::cause::NeededFault;
 use crate::runtime::{Cancelled, Driver, story};
 
 const CHANGE_ADDRESS: &str = "change-address";
@@ -21,10 +21,10 @@ const WITHOUT_CLOCK_FAULTS: Control = Control::Without(Condition::ClockFault);
 
 /// Returns the kind of fault that the violation needs, if a system may be meant to fail that way.
 /// If the review of a pass `has_found` the violation, a passing control needs that review too.
-pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Option<&'static str>, Cancelled> {
+pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Option<NeededFault>, Cancelled> {
     let run::Verdict::Violation(violation) = run.outcome.run.verdict.clone() else { return Ok(None) };
     // Clients define the service that a system promises, so a stall remains a violation for them.
-    let may_stall = run.program.model.has(Feature::ClockStalls) && driver(run.program) != Driver::Clients;
+    let may_stall = driver(run.program) != Driver::Clients;
     let catch_ups =
         if may_stall { catch_ups(run.with_injected_faults(), &run.outcome.run, &violation) } else { Vec::new() };
     let missed_milestone = run.outcome.diagnosis.missed_requirement;
@@ -65,7 +65,7 @@ pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Optio
             run.report_stall(outcome_of(Control::CatchUp(index)).expect("the verdict rests on it"))
         }
         Verdict::Violation(needed) => {
-            let causes: Vec<&str> = needed.into_iter().filter_map(|condition| run.report_need(condition)).collect();
+            let causes: Vec<_> = needed.into_iter().filter_map(|condition| run.report_need(condition)).collect();
             run.report_file_system(outcome_of(Control::Without(Condition::PosixModel)));
             return Ok(causes.first().copied());
         }
@@ -80,10 +80,7 @@ impl Examination<'_> {
         let all = [
             (Condition::ClockFault, diagnosis.clock_suspect.is_some()),
             (Condition::ChangedAddress, run.applied.iter().any(|fault| fault.kind == CHANGE_ADDRESS)),
-            (
-                Condition::UnsyncedStartup,
-                self.program.model.has(Feature::StartupControl) && diagnosis.after_startup_loss,
-            ),
+            (Condition::UnsyncedStartup, diagnosis.after_startup_loss),
             (Condition::PosixModel, diagnosis.after_power_loss && is_posix),
         ];
         all.into_iter().filter_map(|(condition, applies)| applies.then_some(condition)).collect()
@@ -115,7 +112,7 @@ impl Examination<'_> {
     }
 
     /// Reports a condition that the violation needs. Returns its part of the cause.
-    fn report_need(&mut self, condition: Condition) -> Option<&'static str> {
+    fn report_need(&mut self, condition: Condition) -> Option<NeededFault> {
         let (lines, cause) = match condition {
             Condition::ClockFault => {
                 const REMEDY: &str = "if the system needs a correct clock, set `relies-on-clock = true` in [program]";
@@ -124,7 +121,7 @@ impl Examination<'_> {
                 self.remark(RemarkClass::Advice, CLOCK_FAULT_ADVICE, "a failure needs a clock fault", REMEDY);
                 (
                     vec![format!("the same run passes without its clock faults: {faults}"), REMEDY.to_owned()],
-                    "a clock fault",
+                    NeededFault::Clock,
                 )
             }
             // A proxy that resolves a name once fails every such run, and its logs show only that
@@ -137,14 +134,14 @@ impl Examination<'_> {
                 self.remark(RemarkClass::Advice, "stale-address", REASON, REMEDY);
                 (
                     vec![format!("control run: it passes if the addresses stay the same, so {REASON}")],
-                    "a changed address",
+                    NeededFault::ChangedAddress,
                 )
             }
             // Many servers have this defect, and a hunt finds it in its first run.
             Condition::UnsyncedStartup => {
                 const RESULT: &str = "control run: it passes if the writes of the start-up are durable";
                 const REMEDY: &str = "sync them before the program is ready, or set `sync-startup = true` in [program]";
-                (vec![RESULT.to_owned(), REMEDY.to_owned()], "an unsynced start-up")
+                (vec![RESULT.to_owned(), REMEDY.to_owned()], NeededFault::UnsyncedStartup)
             }
             // One bug may need it in some runs and not in others.
             Condition::PosixModel => return None,

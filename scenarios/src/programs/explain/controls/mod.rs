@@ -16,6 +16,7 @@ use super::requests::applications;
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::program::Program;
 use crate::registry::{AnyService, Outcome, Setting};
+use crate::runtime::cause::NeededFault;
 use crate::runtime::{Cancelled, ControlRun, RunControl};
 
 pub(super) struct Examination<'a> {
@@ -32,7 +33,7 @@ pub(in crate::programs) fn apply<'a>(
     setting: Setting<'a>,
     outcome: &'a mut Outcome<AnyService>,
     RunControl { execute, is_saved_case, recorded_cause }: RunControl<'_>,
-) -> Result<Option<&'static str>, Cancelled> {
+) -> Result<Option<NeededFault>, Cancelled> {
     let run_control = RunControl { execute, is_saved_case, recorded_cause };
     let has_passed = outcome.run.verdict == Verdict::Pass;
     let mut run = Examination { program, setting, outcome, run_control };

@@ -20,6 +20,7 @@ use crate::programs::machine::suite::Observed;
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, Kind, TestCommand};
 use crate::programs::workload::test_commands::{has_passed, has_passed_last};
 use crate::runtime::Cancelled;
+use crate::runtime::cause::{Cause, Detail};
 
 /// The time between the end of the faults and an early second start of a test.
 const GRACE: Span = Span::secs(5);
@@ -137,7 +138,7 @@ impl<'a> Examination<'a> {
         let run = &mut self.outcome.run;
         run.coverage.record_property(&test.property(PropertyState::Violated(story.join("\n"))));
         run.verdict = run::Verdict::Violation(Violation::new("command", test.property_id(), run.end, story));
-        self.outcome.diagnosis.cause = Some(cause);
+        Cause::new(Detail::Message(cause)).report(&mut self.outcome.diagnosis);
     }
 }
 

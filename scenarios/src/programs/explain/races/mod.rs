@@ -20,6 +20,7 @@ use crate::programs::machine::races::{Obstacle, Phase, Trial};
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::text::printable;
 use crate::runtime::Cancelled;
+use crate::runtime::cause::{Cause, Detail};
 use crate::runtime::races::{
     Hold, IGNORE_RACES, RaceReport, RaceTrial, Writer, first_read, ignored, is_on_route, unpaired,
 };
@@ -150,7 +151,7 @@ pub(super) fn judge(
                 _ => outcome.run.end,
             };
             outcome.run.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
-            outcome.diagnosis.cause = Some(printable(&trial.pair.to_string()));
+            Cause::new(Detail::Message(printable(&trial.pair.to_string()))).report(&mut outcome.diagnosis);
         }
         Verdict::CutShort => {
             let reason = printable(&format!("{}, because a request is too slow for a hold", trial.pair));

@@ -12,9 +12,9 @@ use crate::programs::explain::requests::{applications, only_rolls_back, sites};
 use crate::programs::keys::search::{ONLY, test_key};
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::RequestLog;
-use crate::programs::spec::execution_model::Feature;
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{RequestReport, subject};
+use crate::runtime::cause::subject;
+use crate::runtime::requests::RequestReport;
 
 /// The most excluded tests that a report lists.
 const MAX_LISTED: usize = 20;
@@ -223,13 +223,5 @@ fn describe_traffic(run: &mut Examination<'_>, observed: &Observed) {
     if let omitted @ 1.. = observed.requests.omitted {
         let reason = format!("{} beyond the limit of a hunt", counted(omitted, "write"));
         run.remark(RemarkClass::Gap, "unfinished-list", &reason, "select fewer tests");
-    }
-    if run.program.model.has(Feature::AllRequests) {
-        return;
-    }
-    for ((_, server), _) in routes.iter().filter(|(_, protocols)| protocols.iter().all(|name| *name == "TLS")) {
-        let reason = format!("lost responses of {}", run.program.name(server.index(), nodes));
-        let remedy = "only HTTP, gRPC, Redis and PostgreSQL are decoded, and only without TLS";
-        run.remark(RemarkClass::Gap, "undecoded-requests", &reason, remedy);
     }
 }

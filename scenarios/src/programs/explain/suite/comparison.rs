@@ -14,7 +14,8 @@ use crate::programs::keys::search::is_under_review;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::{Hit, RequestLog};
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{LOSE_RESPONSE, REFUSE_REQUEST, RequestReport, SuiteCause};
+use crate::runtime::cause::{Cause, SuiteCause};
+use crate::runtime::requests::{LOSE_RESPONSE, REFUSE_REQUEST, RequestReport};
 use crate::runtime::story::extend_lead;
 
 /// Judges each fault that selects a request, and reports the worst finding.
@@ -91,7 +92,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         let (is_unclear, has_control) =
             (observations[index] == Observation::Unclear, comparison.refusal(index).is_some());
         let mut finding = failed.describe(run, is_unclear, has_control);
-        if attempt.has_details && !is_unclear {
+        if !is_unclear {
             let mut identity = failed.identity();
             if !is_recorded(run, &identity.add_to(&finding.cause)) {
                 generalize(run, failed.candidate(comparison.baseline, &calm, &requests), &mut identity)?;
@@ -102,7 +103,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         run.report_finding(finding);
     }
     let fingerprint = |(index, observation): (usize, &Observation)| {
-        let has_failed = attempt.has_details && *observation == Observation::Failed;
+        let has_failed = *observation == Observation::Failed;
         Some(has_failed.then(|| failed_test(index))??.identity().fingerprint())
     };
     let failures = observations.iter().enumerate().map(fingerprint).collect();
@@ -117,7 +118,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
 
 /// Returns whether a saved case has this request and this message, so that neither has a value.
 fn is_recorded(run: &Examination<'_>, cause: &SuiteCause) -> bool {
-    let recorded = run.run_control.recorded_cause.and_then(SuiteCause::read);
+    let recorded = run.run_control.recorded_cause.and_then(Cause::in_suite);
     recorded
         .is_some_and(|it| (&it.occasion, &it.variant, &it.message) == (&cause.occasion, &cause.variant, &cause.message))
 }

@@ -41,10 +41,7 @@ static TAP_SYNTAX: LazyLock<Regex> =
 impl Attempt {
     /// Returns the facts that the verdicts need.
     pub(super) fn start(&self) -> Start {
-        let assertions = |result| match self.has_details {
-            true => self.failure_in(result).assertions().into_iter().map(template).collect(),
-            false => Vec::new(),
-        };
+        let assertions = |result| self.failure_in(result).assertions().into_iter().map(template).collect();
         let report = |result| self.report(result, assertions(Some(result)));
         Start::new(self.results.iter().map(report).collect(), self.has_succeeded, self.failure_in(None).class())
             .with_last_assertions(assertions(None))

@@ -12,7 +12,7 @@ use crate::programs::explain::controls::Examination;
 use crate::programs::machine::payloads;
 use crate::programs::machine::suite::Attempt;
 use crate::programs::machine::traffic::{EXCHANGE, Exchange, Hit, RequestLog};
-use crate::runtime::requests::{Occasion, SuiteCause};
+use crate::runtime::cause::{Occasion, SuiteCause};
 
 pub(super) struct FailedTest<'a> {
     attempt: &'a Attempt,
@@ -75,7 +75,7 @@ impl<'a> FailedTest<'a> {
 
     pub(super) fn describe(&self, run: &Examination<'_>, is_unclear: bool, has_control: bool) -> Finding {
         let FailedTest { attempt, fault, hit, test, .. } = self;
-        let kinds = if attempt.has_details { identity::kinds(hit) } else { hit.kind.clone() };
+        let kinds = identity::kinds(hit);
         let occasion = if fault.loses_response { Occasion::LostResponse } else { Occasion::Refusal }(kinds);
         let is_indirect = *test != Test::Whole && !fault.tests.contains(test);
         let cause = SuiteCause::new(self.title.clone(), occasion, is_indirect);

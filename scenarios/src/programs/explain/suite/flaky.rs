@@ -8,7 +8,7 @@ use crate::output::shell::quoted;
 use crate::programs::explain::controls::Examination;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::runtime::Cancelled;
-use crate::runtime::requests::subject;
+use crate::runtime::cause::subject;
 
 /// The seeds that repeat a failed run without faults. The confirmation of a finding uses the same.
 const OTHER_SEEDS: u64 = 3;

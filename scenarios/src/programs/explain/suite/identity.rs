@@ -6,7 +6,8 @@ use shaketable_sim::digest::digest_of;
 
 use super::words::Words;
 use crate::programs::machine::traffic::Hit;
-use crate::runtime::requests::{Fingerprint, Occasion, SuiteCause, TOGETHER, short_digest, variant};
+use crate::runtime::cause::{Occasion, SuiteCause, TOGETHER};
+use crate::runtime::requests::{Fingerprint, short_digest, variant};
 
 /// The kind and the [`variant`] of a request, or of each that was resent together with it.
 type Requests = BTreeSet<(String, Option<String>)>;

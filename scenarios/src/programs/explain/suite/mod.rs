@@ -30,8 +30,9 @@ use super::races;
 use crate::programs::machine::suite::Observed;
 use crate::programs::workload::test_commands::is_load;
 use crate::runtime::Cancelled;
+use crate::runtime::cause::{Cause, Detail, SuiteCause};
 use crate::runtime::races::RaceTrial;
-use crate::runtime::requests::{RequestReport, SUITE, SuiteCause, selects_request};
+use crate::runtime::requests::{RequestReport, SUITE, selects_request};
 
 /// A failure to report.
 struct Finding {
@@ -96,6 +97,6 @@ impl Examination<'_> {
             run.history.last().map(|start| start.invoked.at + after + Span::nanos(after.as_nanos() / 5_000));
         let at = failed_at.unwrap_or(run.end).min(run.end);
         run.verdict = Verdict::Violation(Violation::new(check, id, at, story));
-        self.outcome.diagnosis.cause = Some(cause.to_string());
+        Cause::new(Detail::Suite(cause)).report(&mut self.outcome.diagnosis);
     }
 }

@@ -11,10 +11,10 @@ use super::Finding;
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::SUITE_AS_LOAD;
 use crate::programs::machine::suite::{Attempt, Observed};
-use crate::programs::spec::execution_model::Feature;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{Occasion, RequestReport, SuiteCause, subject};
+use crate::runtime::cause::{Occasion, SuiteCause, subject};
+use crate::runtime::requests::RequestReport;
 use crate::runtime::story::extend_lead;
 
 /// The most tests that cannot run twice which a run lists.
@@ -57,8 +57,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         return Ok(RequestReport { cleared: passed, ..RequestReport::default() });
     };
     let attempt = observed.attempts.last().expect("the test has failed in it").by_titles(titles);
-    let is_counted = |other: &&Test| **other != test && run.program.model.has(Feature::CountedFailures);
-    let others = failed.iter().filter(|other| **other != Test::Whole).filter(is_counted).count() as u64;
+    let others = failed.iter().filter(|other| **other != Test::Whole && **other != test).count() as u64;
     let mut finding = describe(&attempt, test, others, reason);
     extend_lead(&mut finding.story, observed.errors.last());
     run.report_finding(finding);

@@ -17,7 +17,8 @@ use crate::programs::machine::traffic::{Hit, RequestLog};
 use crate::programs::spec::test_commands::selection::with_only_test;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{RequestShape, RequestSite, subject};
+use crate::runtime::cause::subject;
+use crate::runtime::requests::{RequestShape, RequestSite};
 
 /// A test that has failed after a lost response, but not in that way with a refusal.
 #[derive(Clone, Copy)]

@@ -12,7 +12,6 @@ use shaketable_sim::protocol::Duty;
 
 use super::{Reader, setting, text};
 use crate::programs::keys::operations::{OPERATIONS, VALUE_SIZE};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::operations::workloads::{BACKUP, RESTORE, WORKLOADS, WorkloadType};
 use crate::programs::spec::operations::{Guarantees, Templates};
 use crate::programs::spec::program::Software;
@@ -75,7 +74,6 @@ impl Reader {
             agree: settings.get("agree") == Some(&Value::Flag(true)),
             visible_within: span("visible-within"),
             durable_within: span("durable-within"),
-            awaits_convergence: self.program.model.has(Feature::AwaitedConvergence),
         };
         // The scenario's loader reports an invalid time.
         let limit = |key| {

@@ -13,7 +13,6 @@ use shaketable_sim::time::Span;
 
 use super::{Reader, entries, text};
 use crate::programs::keys::READY_AFTER_HEAL;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{READY, Software};
 use crate::programs::spec::service::{Condition, HealthCheck, NetworkMode, Restart, Service};
 use crate::programs::spec::template::CommandLine;
@@ -107,7 +106,7 @@ impl Reader {
         service.address = raw.get("address").and_then(|address| self.address(index, address));
         service.ipv6_address = raw.get("ipv6-address").and_then(|address| self.ipv6_address(index, address));
         service.gates_others = gates_others;
-        let is_container = service.rules.is_service && self.program.model.has(Feature::ServiceReadiness);
+        let is_container = service.rules.is_service;
         // Docker marks such a container as unhealthy, and runs it.
         service.lacks_health_command = is_container && !gates_others && self.lacks_health_command(&software, raw);
         if !service.lacks_health_command && (service.rules.is_service || raw.get("healthcheck").is_some()) {

@@ -63,11 +63,8 @@ impl Reader {
             }
             return;
         }
-        // Compose files yield these keys. Version 2 runs them on one network.
-        let implied = ["networks", "container-name", "ipam", "hostname"];
-        let is_implied = |key: &str| self.program.maelstrom.is_none() && implied.contains(&key);
-        let places = KEYS.into_iter().filter(|key| !is_implied(key)).filter_map(|key| raw.get(key));
-        let message = "this requires the interface `network`, and version 3 of the execution model";
+        let places = KEYS.into_iter().filter_map(|key| raw.get(key));
+        let message = "this requires the interface `network`";
         self.errors.extend(places.map(|place| place.error(message)));
     }
 
@@ -91,13 +88,10 @@ impl Reader {
         }
         network.domain =
             texts(raw.get("domainname")).next().map(|(name, place)| self.valid_name(name, MAX_LABEL, place));
-        // Older versions run the same Compose files without these keys.
-        if self.program.has_bridges() {
-            network.hostname =
-                texts(raw.get("hostname")).next().map(|(name, place)| self.valid_name(name, MAX_LABEL, place));
-            if let Some(table) = raw.get("ipam").filter(|_| network.mode == NetworkMode::Own) {
-                (network.pool, network.has_ipv6) = (ipam::pool(table)?, ipam::has_ipv6(table));
-            }
+        network.hostname =
+            texts(raw.get("hostname")).next().map(|(name, place)| self.valid_name(name, MAX_LABEL, place));
+        if let Some(table) = raw.get("ipam").filter(|_| network.mode == NetworkMode::Own) {
+            (network.pool, network.has_ipv6) = (ipam::pool(table)?, ipam::has_ipv6(table));
         }
         Ok(network)
     }

@@ -11,7 +11,6 @@ use super::operations::has_templates;
 use super::{Reader, entries, setting, text};
 use crate::programs::keys::REPLACE_SERVICE;
 use crate::programs::keys::search::{ONLY, REVIEW};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Group, Program, Software};
 use crate::programs::spec::service::Service;
 use crate::programs::spec::test_commands::selection;
@@ -177,10 +176,6 @@ impl Reader {
         for key in ["during", "after", "templates", "template", "model", "level"] {
             let error = raw.get(key).map(|place| place.error(format!("`{key}` cannot be combined with a `suite`")));
             self.errors.extend(error.map(|error| error.help("use a separate scenario for each")));
-        }
-        if let Some(place) = raw.get("suite").filter(|_| !self.program.model.has(Feature::LocalTests)) {
-            let error = place.error("this version of the execution model has no suites");
-            self.errors.push(error.help("remove `execution-model`"));
         }
         self.program.paths.show_project();
     }

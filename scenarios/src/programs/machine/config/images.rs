@@ -10,7 +10,6 @@ use shaketable_sim::id::NodeId;
 
 use super::Config;
 use crate::programs::spec::container::DEFAULT_PATH;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::template::escape;
 
 impl Config {
@@ -49,24 +48,18 @@ impl Config {
         }
         hardware.container.project = self.has_local_tests(machine).then(|| Project {
             directory: self.program.paths.top().to_owned(),
-            // Other commands have worked without it in earlier releases.
-            is_optional: self.program.suite().is_none(),
-            is_as_on_host: self.program.has_project_as_on_host(),
-            works_in_place: self.program.has_suite_with(Feature::ProjectInPlace),
+            is_of_suite: self.program.suite().is_some(),
             home: self.program.paths.mentioned_home(),
         });
-        hardware.container.follows_progress =
-            self.is_client(machine) && self.program.has_suite_with(Feature::ProgressMarks);
-        hardware.container.is_as_measured = self.program.model.has(Feature::MeasuredContainers);
+        hardware.container.follows_progress = self.is_client(machine) && self.program.suite().is_some();
         if self.is_client(machine) {
             hardware.container.files = crate::programs::machine::suite::hooks::files(&self.program);
         }
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
-        hardware.container.process.starts_fresh = self.program.model.has(Feature::FreshContainers)
-            && (container.image.is_some() || self.software(machine).service.rules.is_service);
+        hardware.container.process.starts_fresh =
+            container.image.is_some() || self.software(machine).service.rules.is_service;
         hardware.container.layers = self.program.layers.iter().map(|(layer, _)| layer.clone()).collect();
-        hardware.container.models_all_storage = self.program.model.has(Feature::AllStorage);
         hardware.container.mounts.clone_from(&container.mounts);
         hardware.container.supports_harness = self.program.supports_harness();
         hardware.container.hidden.clone_from(&container.hidden);

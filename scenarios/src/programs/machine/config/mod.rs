@@ -28,7 +28,6 @@ use crate::programs::keys::search::{
 };
 use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
 use crate::programs::spec::consensus::MEMBER;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Program, Software, intern};
 use crate::programs::spec::service::Condition;
 use crate::programs::spec::template::{CommandLine, expand};
@@ -117,15 +116,10 @@ impl Config {
             race: args.get(RACE_SCRIPT).and_then(|_| serde_json::from_str(args.text(RACE_SCRIPT)).ok()).map(Rc::new),
             records_requests: test_key(args, RACE).is_none()
                 && plan.faults.iter().all(|fault| fault.kind.name == "exec"),
-            checks_restart_loops: program.checks_life_cycle()
-                && plan.heal.is_some()
-                && plan.check.enables(READY_AFTER_HEAL.0),
+            checks_restart_loops: plan.heal.is_some() && plan.check.enables(READY_AFTER_HEAL.0),
             syncs_startup: match args.get(SYNC_STARTUP) {
                 Some(&Value::Flag(stated)) => stated,
-                _ => {
-                    program.model.has(Feature::SyncedStartup)
-                        && (program.has_services() || program.tests.as_ref().is_some_and(Tests::has_image_templates))
-                }
+                _ => program.has_services() || program.tests.as_ref().is_some_and(Tests::has_image_templates),
             },
             reseeds: reseeds(args).into(),
             request_triggers: plan.faults.iter().filter_map(request_trigger).collect(),
@@ -176,7 +170,7 @@ impl Config {
 
     /// Returns whether a machine runs the tests as a developer's machine would.
     fn has_local_tests(&self, machine: NodeId) -> bool {
-        self.is_client(machine) && self.program.tests.is_some() && self.program.model.has(Feature::LocalTests)
+        self.is_client(machine) && self.program.tests.is_some()
     }
 
     pub(in crate::programs) fn name(&self, machine: NodeId) -> String {
@@ -258,11 +252,6 @@ impl Config {
             file_system: self.file_system,
             writeback: self.writeback,
             corrupts_by_file: self.corrupts_by_file,
-            joins_mappings: program.model.has(Feature::JoinedMappings),
-            overcommits: program.model.has(Feature::Overcommit),
-            has_io_uring: program.model.has(Feature::IoUring),
-            has_short_writes: program.model.has(Feature::ShortWrites),
-            demangles_rust: program.model.has(Feature::RustNames),
             observe,
             mounts: program.mounts.clone(),
             working_directory: program.paths.working_directory(),

@@ -8,7 +8,6 @@ use shaketable_guest::network::{Bridge, NetworkOptions, PublishedPort, Subnet};
 use shaketable_sim::id::NodeId;
 
 use super::Config;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::{NetworkMode, Networking};
 
 /// The host's address on Docker's default bridge.
@@ -139,7 +138,7 @@ impl Config {
 
     /// Returns whether a machine's published ports accept connections while their services run.
     pub(in crate::programs) fn has_proxies(&self, machine: NodeId) -> bool {
-        self.program.has_bridges() && self.has_local_tests(machine)
+        self.program.has_docker_networks() && self.has_local_tests(machine)
     }
 
     /// Returns the ports of `localhost` on the test machine. Only one replica can have a port.
@@ -152,11 +151,12 @@ impl Config {
                 local: local..=local + further,
                 host: host.clone(),
                 target,
-                has_proxy: self.program.has_bridges() && group.software.service.network.mode != NetworkMode::Host,
+                has_proxy: self.program.has_docker_networks()
+                    && group.software.service.network.mode != NetworkMode::Host,
             };
             ports.extend(group.software.service.local_ports.iter().map(publish));
         }
-        if let Some(group) = self.program.host_group().filter(|_| self.program.model.has(Feature::HostPorts)) {
+        if let Some(group) = self.program.host_group() {
             let host = self.name(NodeId::at(self.program.members(group).start));
             ports.push(PublishedPort { address: None, local: 1..=u16::MAX, host, target: 1, has_proxy: false });
         }

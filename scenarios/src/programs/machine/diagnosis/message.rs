@@ -6,7 +6,6 @@ use regex_lite::Regex;
 
 use super::forms;
 use crate::programs::machine::log::excerpt;
-use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("the pattern is valid")
@@ -60,8 +59,8 @@ static BARE_ASSERTION: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^(?:AssertionError$|(?:AssertionError: )?assert )"));
 
 /// Returns the message, with `*` for the values that may differ between runs.
-pub(in crate::programs) fn of_test(output: &[&str], model: ExecutionModel) -> Option<String> {
-    let (index, message) = find(output, model)?;
+pub(in crate::programs) fn of_test(output: &[&str]) -> Option<String> {
+    let (index, message) = find(output)?;
     Some(masked(&message, &output[..index]))
 }
 
@@ -79,8 +78,8 @@ pub(in crate::programs) fn masked(message: &str, before: &[&str]) -> String {
 }
 
 /// Returns the message as the test printed it.
-pub(in crate::programs) fn verbatim(output: &[&str], model: ExecutionModel) -> Option<String> {
-    find(&without_epilogue(output), model).map(|(_, message)| message.trim().to_owned())
+pub(in crate::programs) fn verbatim(output: &[&str]) -> Option<String> {
+    find(&without_epilogue(output)).map(|(_, message)| message.trim().to_owned())
 }
 
 fn without_epilogue<'a>(output: &[&'a str]) -> Vec<&'a str> {
@@ -108,16 +107,16 @@ pub(in crate::programs) fn of_exit<'a>(lines: &[&'a str]) -> Option<&'a str> {
 
 /// Returns a program's own words on its exit: those of a panic, an error, or else its last line.
 pub(in crate::programs) fn last_words(log: &[String]) -> Option<String> {
-    Some(select_words(log, true, str::to_owned)?.trim().to_owned())
+    Some(select_words(log, str::to_owned)?.trim().to_owned())
 }
 
 /// The same, with `*` for the values in the message of a panic.
-pub(in crate::programs) fn masked_last_words(log: &[String], model: ExecutionModel) -> Option<String> {
-    select_words(log, model.has(Feature::LongCrashReports), |panic| LITERAL.replace_all(panic, "*").into_owned())
+pub(in crate::programs) fn masked_last_words(log: &[String]) -> Option<String> {
+    select_words(log, |panic| LITERAL.replace_all(panic, "*").into_owned())
 }
 
-fn select_words(log: &[String], reads_all: bool, of_panic: fn(&str) -> String) -> Option<String> {
-    let (all, end) = (Vec::from_iter(log.iter().map(String::as_str).filter(|_| reads_all)), excerpt(log));
+fn select_words(log: &[String], of_panic: fn(&str) -> String) -> Option<String> {
+    let (all, end) = (Vec::from_iter(log.iter().map(String::as_str)), excerpt(log));
     // A program that has reported anything else since has survived that exception.
     let is_final = |(index, _): &(usize, String)| all[index + 1..].iter().all(|line| STACK.is_match(line));
     let panic = forms::find(&end).or_else(|| forms::find(&all).filter(is_final)).map(|(_, it)| of_panic(&it));
@@ -140,10 +139,7 @@ pub(in crate::programs) fn statements<'a>(output: &[&'a str]) -> impl Iterator<I
 }
 
 /// Returns the index of the message's line, and the message.
-fn find(output: &[&str], model: ExecutionModel) -> Option<(usize, String)> {
-    if !model.has(Feature::RunnerMessages) {
-        return marked(output).or_else(|| last_statement(output));
-    }
+fn find(output: &[&str]) -> Option<(usize, String)> {
     let last_line = || output.iter().rposition(|line| line.contains(char::is_alphanumeric));
     let known = forms::find(output).or_else(|| marked(output)).or_else(|| last_statement(output));
     known.or_else(|| last_line().map(|index| (index, output[index].to_owned())))
@@ -192,7 +188,7 @@ mod tests {
     fn message(output: &str) -> String {
         let lines: Vec<String> = output.lines().map(printable).collect();
         let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
-        of_test(&lines, ExecutionModel::of(&Default::default())).unwrap_or_default()
+        of_test(&lines).unwrap_or_default()
     }
 
     /// Each file has the real output of a runner, whose test fails with the same message.
@@ -272,7 +268,7 @@ mod tests {
     #[test]
     fn the_headline_of_tap_names_the_test() {
         let output = ["ok 1 - opens", "not ok 2 - pays", "ok 3 - closes", "1..3"];
-        assert_eq!(verbatim(&output, ExecutionModel::of(&Default::default())).as_deref(), Some(output[1]));
+        assert_eq!(verbatim(&output).as_deref(), Some(output[1]));
     }
 
     #[test]

@@ -18,7 +18,6 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::host::{Host, Hosts};
 use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
-use crate::programs::spec::execution_model::ExecutionModel;
 use crate::programs::spec::text::printable;
 use crate::runtime::story;
 use errors::ServiceErrors;
@@ -40,8 +39,6 @@ struct Capture<T> {
 pub(super) struct Evidence {
     /// By signature. Those of disabled properties stay unused.
     symptoms: BTreeMap<String, Symptom>,
-    /// Selects how the symptoms are read.
-    model: Option<ExecutionModel>,
     pub(super) errors: ServiceErrors,
     crash: Option<Capture<Crash>>,
     /// A test command that ran out of time, and the calls of all machines before it was killed.
@@ -89,8 +86,7 @@ fn may_be_hang(violation: &Violation) -> bool {
 
 impl Evidence {
     /// Only the first failure of a property can end a run.
-    pub(super) fn note_symptom(&mut self, signature: String, symptom: Symptom, model: ExecutionModel) {
-        self.model = Some(model);
+    pub(super) fn note_symptom(&mut self, signature: String, symptom: Symptom) {
         self.symptoms.entry(signature).or_insert(symptom);
     }
 
@@ -124,8 +120,7 @@ impl Evidence {
     fn explain_violation(&self, violation: &mut Violation, symptom: Option<&Symptom>, end: End<'_>) {
         // Pages and hunts show the first line most prominently.
         if let Some(Symptom::Command { output, .. }) = symptom
-            && let Some(model) = self.model
-            && let Some(message) = message::verbatim(&output.iter().map(String::as_str).collect::<Vec<_>>(), model)
+            && let Some(message) = message::verbatim(&output.iter().map(String::as_str).collect::<Vec<_>>())
         {
             violation.story[0] = format!("{}: {message}", violation.story[0]);
         }

@@ -39,7 +39,7 @@ impl Faults {
     ) -> Option<Fate> {
         let SegmentKind::Transfer { sent, .. } = kind else { return None };
         let Found { connection, serial, is_from_server, conversation } = self.connections.find(flow)?;
-        let mut messages = conversation.decode(is_from_server, sent, data, config.program.model)?;
+        let mut messages = conversation.decode(is_from_server, sent, data)?;
         for (_, class) in messages.requests.iter_mut().chain(&mut messages.responses) {
             // Cases store the kinds of requests.
             config.program.redaction.mask(&mut class.kind);
@@ -62,7 +62,7 @@ impl Faults {
             }
         }
         let fate = if is_from_server {
-            if config.program.checks_responses() {
+            if config.program.has_services() {
                 self.responses.record(route, conversation.protocol(), &messages, now);
             }
             self.on_responses(route, serial, &messages).map(Fate::LostResponse)

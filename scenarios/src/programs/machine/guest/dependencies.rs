@@ -40,7 +40,7 @@ impl Guest {
     pub(super) fn admit_start(&mut self) -> bool {
         let is_restart = !self.cluster.head_starts.borrow().is_empty();
         let mut peers = self.cluster.peers.borrow_mut();
-        let is_ordered = is_restart && self.config.program.tracks_peers() && self.service().restart == Restart::No;
+        let is_ordered = is_restart && self.config.program.has_services() && self.service().restart == Restart::No;
         let is_unmet = |&(node, condition): &(NodeId, Condition)| match condition {
             Condition::Started => peers.phase(node) == Phase::Down,
             Condition::Healthy => peers.phase(node) < Phase::Healthy,

@@ -12,7 +12,6 @@ use crate::programs::machine::diagnosis::End;
 use crate::programs::machine::diagnosis::errors::{Period, is_error};
 use crate::programs::machine::io::Io;
 use crate::programs::machine::observer;
-use crate::programs::spec::execution_model::ExecutionModel;
 use crate::programs::spec::text::printable;
 use crate::runtime::story;
 
@@ -20,8 +19,8 @@ use crate::runtime::story;
 const INSPECTED: &str = "the run was stopped for inspection";
 
 impl Cluster {
-    pub(in crate::programs) fn note_symptom(&self, signature: String, symptom: Symptom, model: ExecutionModel) {
-        self.evidence.borrow_mut().note_symptom(signature, symptom, model);
+    pub(in crate::programs) fn note_symptom(&self, signature: String, symptom: Symptom) {
+        self.evidence.borrow_mut().note_symptom(signature, symptom);
     }
 
     pub(super) fn on_end(

@@ -7,7 +7,6 @@ use super::Guest;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
 use crate::programs::machine::overtime::FinalProbes;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::HealthCheck;
 
 /// The longest time between checks while a service is not healthy. Otherwise a long `interval`
@@ -22,8 +21,6 @@ const MAX_FIRST_CHECK: Span = Span::secs(30);
 /// Docker, which saves idle time.
 #[derive(Clone, Copy)]
 pub(super) struct Rules {
-    /// Whether checks become rarer during a long failure.
-    backs_off: bool,
     /// Whether no failure counts before Docker's first check outside the start period.
     counts_as_docker: bool,
     /// Whether checks have Docker's times, because a dependent waits for them in the start-up.
@@ -66,8 +63,8 @@ pub(super) struct Health {
     failures: u64,
     counts_from: Instant,
     last_failure: Option<String>,
-    /// When it started or last passed, if checks become rarer during a long failure.
-    backs_off_from: Option<Instant>,
+    /// When it started or last passed. Checks become rarer during a long failure.
+    backs_off_from: Instant,
 }
 
 impl Health {
@@ -86,7 +83,7 @@ impl Health {
             failures: 0,
             counts_from: now + uncounted,
             last_failure: None,
-            backs_off_from: rules.backs_off.then_some(now),
+            backs_off_from: now,
         };
         health.schedule(now);
         health
@@ -95,7 +92,7 @@ impl Health {
     /// Discards the result from before the faults.
     pub(super) fn reset(&mut self, now: Instant) {
         (self.status, self.last_failure, self.is_exact) = (Status::Starting, None, false);
-        self.backs_off_from = self.backs_off_from.and(Some(now));
+        self.backs_off_from = now;
         // A check that is still running ends as a timeout: it may be blocked by an ended fault.
         self.due = now;
     }
@@ -149,13 +146,13 @@ impl Health {
                 io.actions.push(Action::Log("(the service is healthy)".to_owned()));
             }
             (self.status, self.failures, self.counts_from) = (Status::Healthy, 0, now);
-            self.backs_off_from = self.backs_off_from.and(Some(now));
+            self.backs_off_from = now;
         }
         self.schedule(now);
     }
 
     fn schedule(&mut self, now: Instant) {
-        let waited = now.since(self.backs_off_from.unwrap_or(now));
+        let waited = now.since(self.backs_off_from);
         let poll = POLL.max(Span::nanos(waited.as_nanos() / 16));
         let uptime = now.since(self.started);
         let wait = match self.status {
@@ -170,11 +167,9 @@ impl Health {
 
 impl Guest {
     pub(super) fn health_rules(&self) -> Rules {
-        let model = self.config.program.model;
-        let follows_docker = model.has(Feature::DockerHealthChecks) && self.service().rules.is_service;
+        let follows_docker = self.service().rules.is_service;
         let is_startup = self.cluster.head_starts.borrow().is_empty();
         Rules {
-            backs_off: model.has(Feature::HealthCheckBackoff),
             counts_as_docker: follows_docker,
             is_exact: follows_docker && is_startup && self.service().delays_others,
             delays_restarts: follows_docker && !is_startup && self.gates_restarts(),
@@ -187,7 +182,7 @@ impl Guest {
     }
 
     fn gates_restarts(&self) -> bool {
-        self.service().gates_others && self.config.program.tracks_peers()
+        self.service().gates_others && self.config.program.has_services()
     }
 
     /// Delivers the packets of the probes. Returns when the machine must run for them.

@@ -14,7 +14,6 @@ use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
 use crate::programs::machine::overtime::Failure;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::{Restart, Service};
 
 pub(super) const POST_START: &str = "post-start";
@@ -132,9 +131,7 @@ impl Guest {
 
     /// Only Compose runs hooks. The engine, which applies a restart policy, does not know them.
     fn runs_hooks(&self) -> bool {
-        self.starts.owes_hooks
-            || self.service().restart == Restart::No
-            || !self.config.program.model.has(Feature::MeasuredContainers)
+        self.starts.owes_hooks || self.service().restart == Restart::No
     }
 
     /// Kills all processes, and forgets the state that their log has shown.
@@ -149,7 +146,7 @@ impl Guest {
         self.activity = Activity::Stopped;
         self.detach_endpoint(self.now);
         self.starts = Starts { next_hook: None, restart_at: None, failure: None, ..self.starts };
-        if self.is_stopped && self.config.program.model.has(Feature::MeasuredContainers) {
+        if self.is_stopped {
             // `docker start` resets the restart policy.
             (self.starts.restarts, self.starts.backoff) = (0, Span::ZERO);
         }
@@ -249,7 +246,7 @@ impl Guest {
         if self.config.suspect == Some(self.me) {
             // The control run has its answer, so the rest would be wasted.
             self.abort("the service also completes without faults", io);
-        } else if program.checks_life_cycle() && !is_expected && !self.has_bad_disk() {
+        } else if !is_expected && !self.has_bad_disk() {
             let summary =
                 format!("{} exited with code 0, although it keeps running without faults", self.config.name(self.me));
             io.actions.push(Action::Program(ProgramEvent::Completed(self.log.after(&summary), self.log.symptom())));
@@ -258,9 +255,6 @@ impl Guest {
 
     /// Treats the crash of any process like one of the program, even if its parent continues.
     pub(super) fn on_child_crash(&mut self, description: &str, job: Option<Job>, io: &mut Io<'_>) {
-        if !self.config.program.checks_life_cycle() {
-            return;
-        }
         io.actions.push(Action::Log(format!("({description})")));
         if self.config.restart.is_some() || self.is_stopped || !self.is_set_up() || self.has_bad_disk() {
             return;
@@ -302,7 +296,7 @@ impl Guest {
         let is_unready = has_failed || self.health.is_some();
         let failure = is_unready.then(|| self.describe_exit(status));
         let previous = if uptime < STABLE { self.starts.backoff } else { Span::ZERO };
-        let longest = match self.healed_at.filter(|_| self.config.program.tracks_peers()) {
+        let longest = match self.healed_at.filter(|_| self.config.program.has_services()) {
             _ if !is_unready => MAX_BACKOFF,
             Some(healed_at) => {
                 Span::nanos(self.now.since(healed_at).as_nanos() / 4).clamp(MAX_BACKOFF, MAX_LOOP_BACKOFF)

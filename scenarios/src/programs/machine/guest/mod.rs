@@ -213,7 +213,7 @@ impl Guest {
             skips_dependencies: false,
             skipped_dependency: None,
             endpoint: Endpoint::default(),
-            probes: Probes::new((address, config.program.model), config.program.discovery.probes_of(me), false, now),
+            probes: Probes::new(address, config.program.discovery.probes_of(me), false, now),
             healed_at: None,
             restarted_at: None,
             health: None,

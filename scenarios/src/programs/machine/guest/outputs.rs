@@ -106,7 +106,7 @@ impl Guest {
         if !io.actions.iter().any(Action::ends_program) {
             self.supervise(io).unwrap_or_else(|error| self.abort(&error.to_string(), io));
         }
-        if self.config.program.tracks_peers() {
+        if self.config.program.has_services() {
             self.publish_phase();
         }
         let probe = self.advance_probes(io);

@@ -16,7 +16,7 @@ impl Guest {
     }
 
     pub(super) fn deliver(&mut self, packet: Packet) {
-        if self.config.program.tracks_peers() {
+        if self.config.program.has_services() {
             let sender = self.config.machine_at(*packet.from.ip());
             self.cluster.peers.borrow_mut().on_receive(self.me, sender, &packet, self.now);
         }
@@ -39,7 +39,7 @@ impl Guest {
         let ports = [packet.to.port(), packet.from.port()];
         let named = self.config.program.ports.iter().find(|(_, port)| ports.contains(port));
         let (to, kind) = (self.config.machine_at(*packet.to.ip()), named.map_or(OTHER_PORT, |(name, _)| name));
-        if self.config.program.tracks_peers() {
+        if self.config.program.has_services() {
             self.cluster.peers.borrow_mut().on_send(self.me, to, &packet);
         }
         if self.admit_packet(to, &packet, io) {

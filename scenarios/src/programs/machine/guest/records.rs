@@ -47,7 +47,7 @@ impl Guest {
         io.actions.extend(self.config.history.borrow_mut().record(self.me, job, file, line));
         let records = if supports_harness && file.ends_with(".jsonl") { split_records(line) } else { vec![line] };
         for record in records {
-            if read_record(self.config.program.model, &self.config.name(self.me), file, record, &mut io.actions) {
+            if read_record(&self.config.name(self.me), file, record, &mut io.actions) {
                 let writer = &self.cluster.setup_writer;
                 writer.set(writer.get().or(Some(self.me)));
             }

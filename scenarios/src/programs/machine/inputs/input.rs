@@ -38,7 +38,7 @@ impl Input {
         // A suite also has its project at the host's path, which differs between clones.
         let in_project =
             path.strip_prefix(program.paths.top()).ok().map(|name| Path::new(SCENARIO).iter().chain(name).collect());
-        let path = in_project.filter(|_| program.has_project_as_on_host() && container.image.is_none()).unwrap_or(path);
+        let path = in_project.filter(|_| program.suite().is_some() && container.image.is_none()).unwrap_or(path);
         let group = match container.mount_of(&path) {
             Some(mount) if matches!(mount.source, Source::Host(_)) => {
                 let mut groups = program.groups.iter();
@@ -112,8 +112,7 @@ impl Input {
             AccessKind::Status => {
                 let status = hashes::status(on_host.as_ref()?, [self.mount(program)?.0, program.paths.top()])?;
                 // A build tool sees an edit in the time of a file, which differs between clones.
-                let is_source =
-                    |file: &PathBuf| program.has_project_as_on_host() && self.is_in_project() && file.is_file();
+                let is_source = |file: &PathBuf| program.suite().is_some() && self.is_in_project() && file.is_file();
                 let content = on_host.filter(is_source).and_then(|file| hashes::file(&file));
                 Some(content.map_or_else(|| status.clone(), |content| hashes::text(&format!("{status} {content}"))))
             }

@@ -19,7 +19,6 @@ use super::config::Config;
 use super::observer;
 use crate::input::project::is_inert;
 use crate::programs::spec::container::host_source;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
 use crate::runtime::identity::SystemIdentity;
@@ -36,14 +35,14 @@ impl Program {
     /// Hashes the inputs that are known without a run, and those of an earlier identity.
     pub(in crate::programs) fn present_identity(&self, earlier: &SystemIdentity) -> SystemIdentity {
         let mut hashes = BTreeMap::new();
-        hashes.insert("execution model".to_owned(), self.model.number().to_string());
+        hashes.insert("execution model".to_owned(), shaketable_guest::EXECUTION_MODEL.to_string());
         hashes.extend(images(self).into_iter().chain(copies(self)).map(|file| (file.path, file.sha256)));
         let processes: Vec<_> = self.groups.iter().map(|group| &group.software.process).collect();
         hashes.insert("process settings".to_owned(), hashes::text(&format!("{processes:?}")));
         let checks: Vec<_> =
             self.services().map(|service| (&service.published, service.restarts_after_outage)).collect();
         hashes.insert("ports and restart policies".to_owned(), hashes::text(&format!("{checks:?}")));
-        if self.tests.is_some() && self.model.has(Feature::LocalTests) {
+        if self.tests.is_some() {
             let ports: Vec<_> = self.services().map(|service| &service.local_ports).collect();
             hashes.insert("ports of localhost".to_owned(), hashes::text(&format!("{ports:?}")));
         }

@@ -4,7 +4,6 @@ use shaketable_guest::Probe;
 
 use crate::programs::machine::requests::Failure;
 use crate::programs::machine::requests::http::{self, Extent};
-use crate::programs::spec::probe_target::is_path;
 
 const HOST: &str = "localhost";
 
@@ -27,9 +26,10 @@ pub(super) fn request(port: u16, path: &str) -> String {
 
 /// Reads the whole response, with the query of a redirect.
 pub(super) fn parse_whole(port: u16, probe: &Probe) -> Response {
-    let Response::Status(status, _) = parse_head(port, probe.response()) else {
-        return parse_head(port, probe.response());
-    };
+    let head = parse_head(port, probe.response());
+    if !matches!(head, Response::Status(..)) {
+        return head;
+    }
     let is_complete = match http::Response::parse(probe.response(), "GET") {
         _ if probe.is_truncated() => true,
         Ok(Some(response)) if response.extent != Extent::Unframed => response.extent == Extent::Complete,
@@ -37,16 +37,11 @@ pub(super) fn parse_whole(port: u16, probe: &Probe) -> Response {
         Ok(_) | Err(Failure::Fatal(_)) => probe.has_ended(),
         Err(_) => return Response::OtherProtocol,
     };
-    if !is_complete {
-        return Response::Partial;
-    }
-    let head = http::Response::parse(probe.response(), "HEAD").ok().flatten();
-    let location = head.as_ref().and_then(|head| head.header("location")).filter(|_| status / 100 == 3);
-    Response::Status(status, location.and_then(|url| local_target(port, url)).map(str::to_owned))
+    if is_complete { head } else { Response::Partial }
 }
 
 /// Reads only the head of the final response.
-pub(super) fn parse_head(port: u16, bytes: &[u8]) -> Response {
+fn parse_head(port: u16, bytes: &[u8]) -> Response {
     let response = match http::Response::parse(bytes, "HEAD") {
         Ok(Some(response)) => response,
         Ok(None) => return Response::Incomplete,
@@ -54,7 +49,7 @@ pub(super) fn parse_head(port: u16, bytes: &[u8]) -> Response {
     };
     let status = response.status;
     let location = response.header("location").filter(|_| status / 100 == 3);
-    let redirect = location.and_then(|url| local_path(port, url));
+    let redirect = location.and_then(|url| local_target(port, url)).map(str::to_owned);
     Response::Status(status, redirect)
 }
 
@@ -65,11 +60,6 @@ fn local_target(port: u16, url: &str) -> Option<&str> {
     let target = relative.split('#').next()?;
     let is_local = target.starts_with('/') && !target.starts_with("//");
     (is_local && target.bytes().all(|byte| byte.is_ascii_graphic())).then_some(target)
-}
-
-/// Drops the query, which may hold a token that is valid only in this run.
-fn local_path(port: u16, url: &str) -> Option<String> {
-    local_target(port, url.split('?').next()?).filter(|path| is_path(path)).map(str::to_owned)
 }
 
 #[cfg(test)]
@@ -89,7 +79,7 @@ mod tests {
             ("HTTP/1.1 302 Found\r\nLocation: /Login\r\n\r\n", redirect("/Login")),
             ("HTTP/1.1 OK\r\n\r\n", Response::OtherProtocol),
             ("-ERR unknown command\r\n", Response::OtherProtocol),
-            ("HTTP/1.1 302 Found\r\nlocation: /login?next=1\r\n\r\n", redirect("/login")),
+            ("HTTP/1.1 302 Found\r\nlocation: /login?next=1\r\n\r\n", redirect("/login?next=1")),
             ("HTTP/1.1 302 Found\r\nLocation: http://localhost:80/a\r\n\r\n", redirect("/a")),
             ("HTTP/1.1 302 Found\r\nLocation: http://localhost:8080/a\r\n\r\n", Response::Status(302, None)),
             ("HTTP/1.1 302 Found\r\nLocation: //other/a\r\n\r\n", Response::Status(302, None)),

@@ -10,9 +10,8 @@ use std::net::Ipv4Addr;
 use shaketable_guest::{Packet, Probe};
 use shaketable_sim::time::Instant;
 
-use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 use crate::programs::spec::probe_target::Target;
-use port::{Failure, Port, Rules};
+use port::{Failure, Port};
 
 pub(in crate::programs) struct Probes {
     pub(in crate::programs) address: Ipv4Addr,
@@ -27,13 +26,12 @@ pub(in crate::programs) struct Probes {
 
 impl Probes {
     pub(in crate::programs) fn new(
-        (address, model): (Ipv4Addr, ExecutionModel),
+        address: Ipv4Addr,
         targets: Vec<Target>,
         is_exploring: bool,
         now: Instant,
     ) -> Probes {
-        let rules = Rules { is_exploring, compares: model.has(Feature::BaselineProbes) };
-        let ports = targets.into_iter().map(|target| Port::new(target, rules, now)).collect();
+        let ports = targets.into_iter().map(|target| Port::new(target, is_exploring, now)).collect();
         Probes { address, ports, postponed: Vec::new(), is_exploring, started: 0, resets: Vec::new() }
     }
 

@@ -20,7 +20,7 @@ const RETRY: Span = Span::millis(100);
 /// The successes that end an HTTP failure. A single one might come from the only intact worker.
 const CONFIRMATIONS: u32 = 5;
 
-/// The redirects, and the requests without an HTTP response, that an exploration tries.
+/// The requests without an HTTP response that an exploration tries.
 const EXPLORATORY_REQUESTS: u32 = 3;
 
 /// The most redirects that one probe follows.
@@ -58,23 +58,11 @@ impl fmt::Display for Failure {
     }
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Rules {
-    /// Whether the probes find out what works, instead of demanding it.
-    pub(super) is_exploring: bool,
-    /// Whether each probe follows its redirects, reads the body, and is compared with the
-    /// exploration. Otherwise only the exploration follows redirects, and the head of a response
-    /// decides.
-    pub(super) compares: bool,
-}
-
 /// The meaning of one response.
 enum Step {
     Succeeded,
     Failed(Failure),
-    /// The probe has no result yet, and another request follows.
-    Repeat,
-    /// The same, but the next request is for this path, and follows at once.
+    /// The probe has no result yet, and a request for this path follows at once.
     Follow(String),
 }
 
@@ -82,7 +70,8 @@ pub(super) struct Port {
     pub(super) target: Target,
     /// The target after the workload, or after a postponement.
     deferred: Option<Target>,
-    rules: Rules,
+    /// Whether the probes find out what works, instead of demanding it.
+    is_exploring: bool,
     /// The last request. It reads the rest of its response until the next one starts.
     pub(super) probe: Option<Probe>,
     /// Whether that request has yet to give a result.
@@ -100,11 +89,11 @@ pub(super) struct Port {
 }
 
 impl Port {
-    pub(super) fn new(target: Target, rules: Rules, now: Instant) -> Port {
+    pub(super) fn new(target: Target, is_exploring: bool, now: Instant) -> Port {
         Port {
             target: if target.is_deferred { Target::tcp(target.port) } else { target.clone() },
             deferred: target.is_deferred.then_some(target),
-            rules,
+            is_exploring,
             probe: None,
             is_pending: false,
             due: now,
@@ -167,15 +156,10 @@ impl Port {
     /// Takes the result of the pending request, if it has one.
     pub(super) fn evaluate(&mut self, now: Instant) {
         let Some(probe) = self.probe.as_ref().filter(|_| self.is_pending) else { return };
-        let response = match self.rules.compares {
-            true => http::parse_whole(self.target.port, probe),
-            false => http::parse_head(self.target.port, probe.response()),
-        };
-        let step = match response {
+        let step = match http::parse_whole(self.target.port, probe) {
             _ if probe.is_connected() && self.target.path.is_none() => Step::Succeeded,
             Response::Status(status @ 500.., _) => Step::Failed(Failure::Status(status)),
-            Response::Status(status, redirect) if self.rules.compares => self.compare(status, redirect),
-            Response::Status(status, redirect) => self.judge_head(status, redirect),
+            Response::Status(status, redirect) => self.compare(status, redirect),
             Response::OtherProtocol => Step::Failed(Failure::OtherProtocol),
             Response::Partial if probe.has_ended() || now >= self.due => Step::Failed(Failure::Partial),
             Response::Incomplete if probe.has_ended() && probe.is_connected() => Step::Failed(Failure::Closed),
@@ -191,7 +175,7 @@ impl Port {
         let (needed, failure) = match status {
             // A limit that the probes have reached says nothing against a server that has just
             // served.
-            TOO_MANY_REQUESTS if self.successes > 0 && !self.rules.is_exploring => return Step::Succeeded,
+            TOO_MANY_REQUESTS if self.successes > 0 && !self.is_exploring => return Step::Succeeded,
             TOO_MANY_REQUESTS => (Tolerance::RateLimits, Failure::Status(status)),
             400.. => (Tolerance::Rejections, Failure::Status(status)),
             300.. if redirect.is_some() && self.redirects == MAX_REDIRECTS => (Tolerance::Loops, Failure::RedirectLoop),
@@ -201,27 +185,12 @@ impl Port {
         // A workload may have changed the page, for example by creating the first account.
         let is_due_to_workload =
             self.target.is_deferred && matches!(needed, Tolerance::Redirects | Tolerance::Rejections);
-        if self.rules.is_exploring {
+        if self.is_exploring {
             self.target.tolerance = self.target.tolerance.max(needed);
         } else if needed > self.target.tolerance && !is_due_to_workload {
             return Step::Failed(failure);
         }
         redirect.filter(|_| needed == Tolerance::Redirects).map_or(Step::Succeeded, Step::Follow)
-    }
-
-    fn judge_head(&mut self, status: u16, redirect: Option<String>) -> Step {
-        let is_rejected = status >= 400 && status != TOO_MANY_REQUESTS && self.target.tolerance < Tolerance::Rejections;
-        match (is_rejected, self.rules.is_exploring) {
-            (true, false) => return Step::Failed(Failure::Status(status)),
-            (true, true) => self.target.tolerance = Tolerance::Rejections,
-            // The page behind a redirect is more likely to need the service's dependencies.
-            (false, true) if redirect.is_some() && self.redirects < EXPLORATORY_REQUESTS => {
-                self.redirects += 1;
-                self.target.path = redirect;
-            }
-            (false, _) => return Step::Succeeded,
-        }
-        Step::Repeat
     }
 
     fn conclude(&mut self, step: Step, now: Instant) {
@@ -234,7 +203,6 @@ impl Port {
                 self.due = now;
                 return;
             }
-            Step::Repeat => {}
             Step::Succeeded => {
                 self.successes += 1;
                 let is_confirmed = self.target.path.is_none() || self.successes >= CONFIRMATIONS;

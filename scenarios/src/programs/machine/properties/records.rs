@@ -11,7 +11,6 @@ use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertySt
 
 use super::guidance;
 use crate::programs::machine::io::Action;
-use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 use crate::programs::spec::text::printable;
 
 /// The file in which every line must be a record.
@@ -71,13 +70,7 @@ pub(in crate::programs) fn is_sdk_banner(line: &str) -> bool {
 
 /// Handles a line that a machine has written to a file in the output directory. Returns whether it
 /// reports that the setup is complete.
-pub(in crate::programs) fn read_record(
-    model: ExecutionModel,
-    machine: &str,
-    file: &str,
-    line: &str,
-    actions: &mut Vec<Action>,
-) -> bool {
+pub(in crate::programs) fn read_record(machine: &str, file: &str, line: &str, actions: &mut Vec<Action>) -> bool {
     let log = || Action::Log(printable(&format!("[{file}] {line}")));
     if line.trim().is_empty() {
         return false;
@@ -89,7 +82,7 @@ pub(in crate::programs) fn read_record(
         Ok(Record { antithesis_assert, antithesis_setup }) => {
             match antithesis_assert {
                 Some(assertion) if assertion.id == CGO_ASSERTION => {}
-                Some(assertion) => assertion.report(model, machine, line, actions),
+                Some(assertion) => assertion.report(machine, line, actions),
                 None => {
                     actions.push(log());
                     actions.extend(parse(line).ok().as_ref().and_then(guidance::read).map(Action::Property));
@@ -129,12 +122,12 @@ fn details(line: &str) -> Option<String> {
 }
 
 impl Assertion {
-    fn kind(&self, model: ExecutionModel) -> PropertyKind {
+    fn kind(&self) -> PropertyKind {
         match (self.assert_type, self.must_hit) {
             (AssertType::Always, true) => PropertyKind::Always,
             (AssertType::Always, false) => PropertyKind::AlwaysOrUnreachable,
-            (AssertType::Sometimes, false) if model.has(Feature::OptionalSometimes) => PropertyKind::OptionalSometimes,
-            (AssertType::Sometimes, _) => PropertyKind::Sometimes,
+            (AssertType::Sometimes, false) => PropertyKind::OptionalSometimes,
+            (AssertType::Sometimes, true) => PropertyKind::Sometimes,
             (AssertType::Reachability, true) => PropertyKind::Reachable,
             (AssertType::Reachability, false) => PropertyKind::Unreachable,
         }
@@ -150,8 +143,8 @@ impl Assertion {
         file.as_deref().into_iter().chain(text("function")).collect::<Vec<_>>().join(" in ")
     }
 
-    fn report(&self, model: ExecutionModel, machine: &str, line: &str, actions: &mut Vec<Action>) {
-        let (kind, location) = (self.kind(model), self.location());
+    fn report(&self, machine: &str, line: &str, actions: &mut Vec<Action>) {
+        let (kind, location) = (self.kind(), self.location());
         let event = |state| Action::Property(PropertyEvent::new("assertion", &self.id, kind, &location, state));
         if !self.hit {
             return actions.push(event(PropertyState::Declared));

@@ -21,7 +21,6 @@ use crate::programs::machine::config::Config;
 use crate::programs::machine::host::{Host, Hosts};
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::requests::http::{Extent, Response};
-use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 /// Background work has ended after this time without a write. Queues are often polled every 2 s.
 const QUIET: Span = Span::millis(2_200);
@@ -275,10 +274,10 @@ impl Driver {
             }
             Step::AwaitHold(_) => self.gate.wanted = None,
             Step::ReleaseAfter(index) => {
-                if !self.ends_hold(index, config.program.model, now, elapsed) {
+                if !self.ends_hold(index, now, elapsed) {
                     return Ok(false);
                 }
-                self.release(index, config.program.model, hosts, io);
+                self.release(index, hosts, io);
             }
             Step::AwaitResponses if (self.is_open(0) || self.is_open(1)) && elapsed < TIMEOUT => return Ok(false),
             Step::AwaitResponses => self.gate.is_logging = false,
@@ -288,28 +287,25 @@ impl Driver {
 
     /// Returns whether the request at this index has ended, or waits for the held one. Neither a
     /// slow query nor a slow call to another service may count as such a wait.
-    fn ends_hold(&mut self, index: usize, model: ExecutionModel, now: Instant, elapsed: Span) -> bool {
-        let is_adaptive = model.has(Feature::AdaptiveHolds);
-        let usual = if is_adaptive { self.script.requests[index].duration } else { Span::ZERO };
+    fn ends_hold(&mut self, index: usize, now: Instant, elapsed: Span) -> bool {
+        let usual = self.script.requests[index].duration;
         let least = if self.gate.has_unanswered() { BLOCKED } else { BLOCKED.times(MAX_PERIODS) };
         let patience = usual.times(MAX_PERIODS).max(least);
         self.has_overtaken = !self.is_open(index);
         self.is_cut_short = !self.has_overtaken && patience > MAX_HOLD;
-        self.has_timed_out =
-            is_adaptive && self.has_overtaken && self.statuses[index].is_error() && elapsed >= usual + MIN_TIMEOUT;
+        self.has_timed_out = self.has_overtaken && self.statuses[index].is_error() && elapsed >= usual + MIN_TIMEOUT;
         (self.is_quiet(self.gate.messages, BLOCKED, now) && elapsed >= patience.min(MAX_HOLD)) || self.has_overtaken
     }
 
     /// Releases the held statement. After a read, a request that waits for a lock of the
     /// application must get it as soon as it is free. An unfair lock would return to the held
     /// request, so a lock around each statement would look like one around all of them.
-    fn release(&mut self, other: usize, model: ExecutionModel, hosts: &Hosts, io: &mut Io<'_>) {
+    fn release(&mut self, other: usize, hosts: &Hosts, io: &mut Io<'_>) {
         let Some(sender) = self.gate.release() else { return };
         io.actions.extend([Action::Log("(the held statement is released)".to_owned()), wake(sender)]);
         if self.gate.has_held_read()
             && !self.has_overtaken
             && !self.gate.has_overlap(self.script.database.server)
-            && model.has(Feature::LockHandoffs)
             && let Some(host) = hosts.borrow().get(&sender).and_then(Weak::upgrade)
         {
             let stall = self.script.requests[other].duration + HANDOFF_MARGIN;
@@ -332,7 +328,7 @@ impl Driver {
 
     /// Returns whether the tables have been read.
     fn dump(&mut self, config: &Config, elapsed: Span, io: &mut Io<'_>) -> Result<bool, String> {
-        let sql = dump::query(self.base.is_none(), config.program.model);
+        let sql = dump::query(self.base.is_none());
         let Some(result) = self.run_query(&sql, elapsed, io).transpose() else { return Ok(false) };
         if let Some(base) = &self.base {
             self.states.push(State { statuses: self.statuses, changes: result?.since(base)? });

@@ -11,7 +11,6 @@ use shaketable_verdicts::races::{Changes, Keys, Row};
 
 use super::recording::Database;
 use crate::programs::machine::config::Config;
-use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 use crate::programs::spec::template::CommandLine;
 
 /// A run has three dumps, which must fit into the default limit on a machine's output.
@@ -34,7 +33,8 @@ const OWNERS_AND_PARTITIONS: &str = "SELECT json_build_object('owner', rolname) 
     WHERE relkind = 'p';\n";
 
 const IS_USER_TABLE: &str = "relpersistence <> 't' AND c.oid >= 16384";
-const IS_READABLE: &str = "has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')";
+const IS_READABLE: &str = "has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT') \
+    AND NOT row_security_active(c.oid)";
 
 pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM pg_sequence, generate_series(1, 101) \
     WHERE has_sequence_privilege(seqrelid, 'USAGE, UPDATE') AND (seqmax > 9999 OR seqcycle) \
@@ -42,25 +42,21 @@ pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM
 
 /// Returns the SQL that prints each row as JSON, all from one snapshot. A file without pages has
 /// no rows, and most tables of a test are such. The first dump also lists all columns.
-pub(super) fn query(lists_columns: bool, model: ExecutionModel) -> String {
-    let (kinds, policies, catalog) = match model.has(Feature::OwnerDumps) {
-        true => ("IN ('r', 'p')", " AND NOT row_security_active(c.oid)", OWNERS_AND_PARTITIONS),
-        false => ("= 'r'", "", ""),
-    };
-    let (tables, is_readable) = (format!("relkind {kinds} AND {IS_USER_TABLE}"), [IS_READABLE, policies].concat());
+pub(super) fn query(lists_columns: bool) -> String {
+    let tables = format!("relkind IN ('r', 'p') AND {IS_USER_TABLE}");
     let name = "replace(c.oid::regclass::text, '\"', '')";
     let constraint = "FROM pg_constraint WHERE conrelid = c.oid AND conkey = ARRAY[attnum] AND contype =";
     let columns = format!(
         "SELECT json_build_object('name', {name} || '.' || attname, 'target', \
          (SELECT min(replace(confrelid::regclass::text, '\"', '')) {constraint} 'f'), 'is_number', \
          attidentity <> '' OR atttypid IN ('int4'::regtype, 'int8'::regtype) AND EXISTS (SELECT {constraint} 'p'), \
-         'unreadable_table', CASE WHEN NOT ({is_readable}) THEN {name} END) \
-         FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE {tables} AND attnum > 0;\n{catalog}"
+         'unreadable_table', CASE WHEN NOT ({IS_READABLE}) THEN {name} END) \
+         FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE {tables} AND attnum > 0;\n{OWNERS_AND_PARTITIONS}"
     );
     let select = format!("format('SELECT jsonb_build_array(%L::text, r.*) FROM ONLY %s r', {name}, c.oid::regclass)");
     let columns = if lists_columns { columns.as_str() } else { "" };
     format!(
-        "{columns}SELECT string_agg({select}, ' UNION ALL ') FROM pg_class c WHERE {tables} AND {is_readable} \
+        "{columns}SELECT string_agg({select}, ' UNION ALL ') FROM pg_class c WHERE {tables} AND {IS_READABLE} \
          AND pg_relation_size(c.oid) > 0 \\gexec"
     )
 }
@@ -73,7 +69,7 @@ fn variable(command: &Command, name: &str) -> Option<String> {
 pub(super) fn likely_owners(database: &Database, config: &Config) -> Vec<String> {
     let stated = variable(&command(database, None, "", config), "POSTGRES_USER");
     let mut names = Vec::from_iter(stated.into_iter().chain(["postgres".to_owned()]));
-    names.retain(|name| *name != database.login.user && config.program.model.has(Feature::OwnerDumps));
+    names.retain(|name| *name != database.login.user);
     names.dedup();
     names
 }

@@ -19,7 +19,6 @@ use super::request::{self, Request, Values};
 use crate::programs::machine::config::Config;
 use crate::programs::machine::guest::Cluster;
 use crate::programs::machine::io::Action;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::operations::workloads::{BACKUP, RESTORE};
 use crate::programs::spec::operations::{Reply, Step, Template, Templates, Transport};
 use crate::programs::spec::program::RESPONSES;
@@ -109,10 +108,6 @@ impl Client {
 
     fn templates(&self) -> Arc<Templates> {
         Arc::clone(self.config.program.operations.as_ref().expect("only templates have this client"))
-    }
-
-    fn is_strict(&self) -> bool {
-        self.config.program.model.has(Feature::StrictResponses)
     }
 
     fn disruptions(&self) -> u64 {
@@ -310,7 +305,7 @@ impl Client {
                 self.cluster.ledger.borrow_mut().forget_request();
                 operation.due = self.now + POLL_INTERVAL;
             }
-            Meaning::Success(_) if is_last && self.is_strict() && outcome::is_only_accepted(step, reply) => {
+            Meaning::Success(_) if is_last && outcome::is_only_accepted(step, reply) => {
                 return Err(unknown("status 202 is no acknowledgement; wait with `until`, or write `ok = 202`"));
             }
             Meaning::Success(found) => {
@@ -386,7 +381,7 @@ impl Client {
     }
 
     fn report_invalid(&mut self, error: String, step: &Step, is_corrupt: bool) {
-        self.actions.push(if is_corrupt && self.is_strict() {
+        self.actions.push(if is_corrupt {
             Action::InvalidResult(format!("{error}\nif that is an error response, describe it with `ok` or `rejected`"))
         } else {
             let reason = format!("some responses to {} were no valid result, so their outcome is unknown", step.name);

@@ -10,7 +10,6 @@ use shaketable_sim::time::{Instant, Span};
 use super::diagnosis::errors::ServiceErrors;
 use super::races::{Obstacle, Recording, Trial};
 use super::traffic::RequestLog;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, LONG_WITHIN};
 use crate::registry::Diagnosis;
@@ -47,9 +46,6 @@ pub(in crate::programs) struct Attempt {
     pub(in crate::programs) duration: Span,
     /// Why it was killed, if it was.
     pub(in crate::programs) expiry: Option<String>,
-    /// Whether verdicts and causes use the messages of its failures. Older cases keep their
-    /// results.
-    pub(in crate::programs) has_details: bool,
 }
 
 struct Running {
@@ -59,7 +55,6 @@ struct Running {
     within: Option<Span>,
     deadline: Instant,
     expiry: Option<String>,
-    has_details: bool,
 }
 
 #[derive(Default)]
@@ -72,8 +67,8 @@ pub(super) struct SuiteLog {
 impl SuiteLog {
     pub(super) fn begin(&mut self, program: &Program, now: Instant, within: Option<Span>) {
         let deadline = now + within.unwrap_or(LONG_WITHIN);
-        let (reader, has_details) = (Reader::new(program), program.model.has(Feature::StreamedResults));
-        self.running = Some(Running { reader, start: now, within, deadline, expiry: None, has_details });
+        let reader = Reader::new(program);
+        self.running = Some(Running { reader, start: now, within, deadline, expiry: None });
     }
 
     /// Returns the name of the test whose result the line reports.
@@ -119,19 +114,12 @@ impl SuiteLog {
     }
 
     pub(super) fn on_exit(&mut self, has_succeeded: bool, now: Instant) {
-        if let Some(Running { reader, start, expiry, has_details, .. }) = self.running.take() {
+        if let Some(Running { reader, start, expiry, .. }) = self.running.take() {
             let (has_counted_failure, has_retried) = (reader.has_counted_failure, reader.has_retried);
             let (results, tail) = reader.finish();
             // A pipe can hide both the marks and the exit status, so that only the totals remain.
             let has_succeeded = has_succeeded && !has_retried && !(results.is_empty() && has_counted_failure);
-            self.attempts.push(Attempt {
-                results,
-                tail,
-                has_succeeded,
-                duration: now.since(start),
-                expiry,
-                has_details,
-            });
+            self.attempts.push(Attempt { results, tail, has_succeeded, duration: now.since(start), expiry });
         }
     }
 }

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use shaketable_reports::traffic::live::{Decoded, LiveDecoder, names_credential};
 
 use super::kinds::{self, Class, Classifier};
-use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 /// Marks the ids of exchanges, so that they differ from those of the decoder.
 pub(super) const EXCHANGE_ID: u64 = 1 << 63;
@@ -96,13 +95,7 @@ impl Conversation {
     }
 
     /// Decodes data that ends at this position. Returns `None` if all of it is a retransmission.
-    pub(in crate::programs) fn decode(
-        &mut self,
-        is_from_server: bool,
-        end: u64,
-        data: &[u8],
-        model: ExecutionModel,
-    ) -> Option<Messages> {
+    pub(in crate::programs) fn decode(&mut self, is_from_server: bool, end: u64, data: &[u8]) -> Option<Messages> {
         let decoded = &mut self.decoded[usize::from(is_from_server)];
         let length = end.saturating_sub(*decoded).min(data.len() as u64);
         if length == 0 {
@@ -110,13 +103,13 @@ impl Conversation {
         }
         *decoded = end;
         let (position, data) = (end - length, &data[data.len() - length as usize..]);
-        let (was_decoded, sees_all) = (self.is_decoded(), model.has(Feature::AllRequests));
+        let was_decoded = self.is_decoded();
         let messages = match is_from_server {
             _ if self.is_unknown => Messages::default(),
             true => self.responses(position, data),
-            false => self.requests(position, data, sees_all),
+            false => self.requests(position, data),
         };
-        if was_decoded || self.is_decoded() || !sees_all {
+        if was_decoded || self.is_decoded() {
             return Some(Messages { length: data.len(), ..messages });
         }
         self.is_unknown |= is_from_server && position == 0;
@@ -127,11 +120,11 @@ impl Conversation {
         self.protocol().is_some_and(|name| name != "TLS")
     }
 
-    fn requests(&mut self, position: u64, data: &[u8], reads_statements: bool) -> Messages {
+    fn requests(&mut self, position: u64, data: &[u8]) -> Messages {
         self.login = self.login.take().or_else(|| Login::of(data));
         let mut messages = Messages::default();
         for request in self.decoder.requests(position, data).completed {
-            let class = self.classifier.on_request(self.protocol().unwrap_or_default(), &request, reads_statements);
+            let class = self.classifier.on_request(self.protocol().unwrap_or_default(), &request);
             if self.unanswered.len() == MAX_UNANSWERED {
                 self.unanswered.pop_first();
             }

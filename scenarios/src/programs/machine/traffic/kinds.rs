@@ -85,13 +85,12 @@ pub(super) struct Classifier {
 }
 
 impl Classifier {
-    /// Older cases select SQL by the kind of its shortened text, unless `reads_statements`.
-    pub(super) fn on_request(&mut self, protocol: &str, request: &Decoded, reads_statements: bool) -> Class {
+    pub(super) fn on_request(&mut self, protocol: &str, request: &Decoded) -> Class {
         let Decoded { text, sql: facts, .. } = request;
         let mut class = match protocol {
             "Redis" => redis(text),
             "PostgreSQL" => {
-                let is_known = reads_statements && !facts.statement.is_empty();
+                let is_known = !facts.statement.is_empty();
                 let kind = if is_known { sql::kind(&sql::code(&facts.statement)) } else { sql::kind(text) };
                 Class {
                     kind,
@@ -189,9 +188,9 @@ mod tests {
     /// Returns the writes among some requests of one connection.
     fn writes(protocol: &str, requests: &[&str]) -> Vec<String> {
         let mut classifier = Classifier::default();
-        let classes = requests.iter().map(|text| {
-            classifier.on_request(protocol, &Decoded { text: (*text).to_owned(), ..Decoded::default() }, true)
-        });
+        let classes = requests
+            .iter()
+            .map(|text| classifier.on_request(protocol, &Decoded { text: (*text).to_owned(), ..Decoded::default() }));
         classes
             .filter(|class| class.effect == Effect::Write)
             .map(|class| format!("{}|{}", class.kind, class.detail))

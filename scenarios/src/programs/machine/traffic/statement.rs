@@ -76,7 +76,7 @@ fn a_statement_has_its_tables() {
     let tables = |text: &str| {
         let mut request = Decoded::default();
         request.sql.statement = text.to_owned();
-        let class = super::kinds::Classifier::default().on_request("PostgreSQL", &request, true);
+        let class = super::kinds::Classifier::default().on_request("PostgreSQL", &request);
         let Statement { reads, writes, locks, .. } = statement(&request, &class).unwrap();
         format!("{}|{}|{locks}", Vec::from_iter(reads).join(","), Vec::from_iter(writes).join(","))
     };

@@ -1,18 +1,15 @@
 //! Conversations as they are on the wire, and the sites that they give.
 
-use shaketable_sim::param::Args;
-
 use super::Conversation;
 use super::Effect::{self, Doubtful, Schema, Write};
 use super::kinds::Class;
-use crate::programs::spec::execution_model::ExecutionModel;
 
 /// Sends the data of a client and of a server in turn. Returns the answered requests.
 fn converse(turns: &[[Vec<u8>; 2]]) -> Vec<Class> {
     let (mut conversation, mut ends, mut classes) = (Conversation::default(), [0, 0], Vec::new());
     for (side, data) in turns.iter().flat_map(|turn| turn.iter().enumerate()) {
         ends[side] += data.len() as u64;
-        let messages = conversation.decode(side == 1, ends[side], data, ExecutionModel::of(&Args::default()));
+        let messages = conversation.decode(side == 1, ends[side], data);
         classes.extend(messages.unwrap_or_default().responses.into_iter().map(|(_, class)| class));
     }
     classes

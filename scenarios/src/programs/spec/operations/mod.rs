@@ -37,8 +37,6 @@ pub(in crate::programs) struct Guarantees {
     pub(in crate::programs) agree: bool,
     pub(in crate::programs) visible_within: Option<Span>,
     pub(in crate::programs) durable_within: Option<Span>,
-    /// Whether replicas that get only final reads may lag, as long as they converge.
-    pub(in crate::programs) awaits_convergence: bool,
 }
 
 pub(in crate::programs) struct Template {

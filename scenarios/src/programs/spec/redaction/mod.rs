@@ -16,6 +16,7 @@ use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::trace::json;
 
 use crate::registry::{AnyService, Diagnosis};
+use crate::runtime::cause::Cause;
 use patterns::Pattern;
 
 const MASK: &str = "***";
@@ -127,13 +128,15 @@ impl Redaction {
             Verdict::Inconclusive(why) | Verdict::AssumptionExceeded(why) => vec![why],
             Verdict::Pass => Vec::new(),
         };
-        texts.extend(&mut diagnosis.cause);
+        let mut cause = Cause::of(diagnosis).cloned();
+        texts.extend(cause.iter_mut().flat_map(Cause::texts_mut));
         texts.extend(diagnosis.symptom.iter_mut().flat_map(texts_of));
         for exit in &mut diagnosis.clean_exits {
             texts.extend(texts_of(&mut exit.symptom).into_iter().chain([&mut exit.story]));
         }
         texts.extend(diagnosis.remarks.iter_mut().flat_map(|remark| [&mut remark.reason, &mut remark.remedy]));
         texts.into_iter().for_each(|text| self.mask(text));
+        cause.into_iter().for_each(|cause| cause.report(diagnosis));
         self.mask_remarks(&mut run.coverage);
     }
 

@@ -14,7 +14,6 @@ use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertySt
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Span;
 
-use super::execution_model::Feature;
 use super::program::{Program, intern};
 use super::template::CommandLine;
 use super::text::printable;
@@ -146,14 +145,6 @@ impl Program {
     /// Returns the commands of `[program.test]`, whether they replace the clients or follow them.
     pub(in crate::programs) fn test_commands(&self) -> Option<&Tests> {
         self.tests.as_ref().or(self.after_clients.as_ref())
-    }
-
-    pub(in crate::programs) fn has_project_as_on_host(&self) -> bool {
-        self.has_suite_with(Feature::ProjectAsOnHost)
-    }
-
-    pub(in crate::programs) fn has_suite_with(&self, feature: Feature) -> bool {
-        self.suite().is_some() && self.model.has(feature)
     }
 }
 

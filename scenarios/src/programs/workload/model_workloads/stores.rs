@@ -166,7 +166,7 @@ impl StoreChecker {
 
     /// With `reads = 0`, replicas need only converge, and the run waits for that.
     fn is_eventual(&self) -> bool {
-        self.guarantees.awaits_convergence && self.inner.is_replicated && self.inner.args.count(READS.name) == 0
+        self.inner.is_replicated && self.inner.args.count(READS.name) == 0
     }
 
     fn check_reads(&self, history: &History<Modeled>, reads: &[View<'_>], additions: &Additions<'_>) -> Checked {

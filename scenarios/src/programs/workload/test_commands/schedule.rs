@@ -12,7 +12,6 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::programs::keys::search::{COMMAND_WINDOW, RETEST};
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::operation::{Commands, Ending, Start};
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, Kind, LONG_WITHIN, Launch, Tests, stated_template};
@@ -105,9 +104,7 @@ impl CommandSchedule<Commands> for Schedule {
     fn idle_until(&self, view: &CommandView, history: &History<Commands>) -> Instant {
         let tests = self.program.tests.as_ref().expect("only tests have a schedule");
         let state = State { schedule: self, tests, view, history };
-        if !self.program.model.has(Feature::FreeIdleTime) {
-            return view.now;
-        } else if !view.is_healed {
+        if !view.is_healed {
             return if state.can_start_workload() { view.now } else { self.heal };
         }
         let calm = state.calm_since();

@@ -65,7 +65,6 @@ fn shape_at(mut position: u64, has_services: bool) -> (Shape, u64) {
 impl Builder<'_> {
     /// Returns the enabled episode types with their weights in sequence, or as families.
     fn episode_types(&self, shape: Shape) -> Vec<(u32, Episode<Self>)> {
-        // Seeds of earlier execution models, which have no LAN, keep their episodes.
         let on_lan = u32::from(self.scenario.runtime.lan_delay().is_some());
         // The weights are for a cluster, for an application, and as a family.
         let changes = u32::from(self.may_change_members());

@@ -75,7 +75,7 @@ impl Application {
         let (file, options) = (selection.file.clone(), ComposeOptions { build: true, ..selection.options.clone() });
         let selection = &Selection { file, options };
         let (mut root, included) = if is_compose(&selection.file, text) {
-            super::scenario(selection, text, tables)
+            super::scenario(selection, text)
         } else {
             let root =
                 raw::read(text).map_err(|error| Diagnostics::new(&selection.file, text, vec![error]).render(false))?;

@@ -16,12 +16,11 @@ use std::slice;
 use shaketable_containers::compose::{self, Project, Request, Spanned};
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
-use super::implied::{Included, assume_model, set_default};
+use super::implied::{Included, set_default};
 use crate::input::project;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
-use crate::programs::{has_measured_containers, printable};
-use crate::scenario::tables::Tables;
+use crate::programs::printable;
 use groups::{table, take, text};
 use host::Files;
 
@@ -32,17 +31,12 @@ const DURATION: &str = "30s";
 const SEEDS: &str = "0..10";
 
 /// Returns the scenario that a Compose file implies.
-pub(super) fn scenario(
-    Selection { file: path, options }: &Selection,
-    content: &str,
-    tables: &Tables,
-) -> (Raw, Included) {
+pub(super) fn scenario(Selection { file: path, options }: &Selection, content: &str) -> (Raw, Included) {
     let file = Spanned { at: 0..0, value: path.to_owned() };
     let mut root = table(&file, [("protocol", text(&file, PROGRAM)), ("seeds", text(&file, SEEDS))]);
     let mut included = Included::default();
     let files = [path].into_iter().chain(options.files.iter().skip(1)).map(|path| file.with(path.clone()));
-    let mut program = table(&file, []);
-    assume_model(&mut program, tables);
+    let program = table(&file, []);
     let request = request(files.collect(), !options.files.is_empty(), options, &program);
     let host = Files { already_read: Some((path, content)), base: Some(parent(path)) };
     let project = compose::read(&request, content.len() + 1, &host);
@@ -81,7 +75,6 @@ fn request(files: Vec<Spanned<PathBuf>>, is_exact: bool, options: &ComposeOption
         named: test_service.map(str::to_owned),
         builds: options.build,
         images: images::names(program).into_iter().map(str::to_owned).collect(),
-        obeys_restart_times: !has_measured_containers(program),
     }
 }
 
@@ -148,9 +141,7 @@ fn apply(
         if root.get("duration").is_none() {
             set_default(&mut program, WAIT_FOR_WORKLOAD, Raw { at: files[0].at.clone(), kind: RawKind::Flag(true) });
         }
-        if has_measured_containers(&program) {
-            share_clock(root, &files[0]);
-        }
+        share_clock(root, &files[0]);
         take(root, PROGRAM);
         set_default(root, PROGRAM, program);
         set_default(root, "duration", text(&files[0], DURATION));

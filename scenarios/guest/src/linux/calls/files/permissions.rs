@@ -142,10 +142,9 @@ impl Kernel {
             return Err(EPERM.into());
         } else if self.find_target(call, target)?.guest_path().is_some_and(|path| path == Path::new("/")) {
             return OK;
-        } else if self.config.container.is_as_measured {
-            let need = "`chroot`, which Docker allows and the simulator lacks; disable it in the program's settings";
-            self.refusals.add(call.process, need, Attempt::Call, self.time.now);
         }
+        let need = "`chroot`, which Docker allows and the simulator lacks; disable it in the program's settings";
+        self.refusals.add(call.process, need, Attempt::Call, self.time.now);
         Err(EPERM.into())
     }
 

@@ -79,12 +79,7 @@ impl Kernel {
 
     /// Returns the project's path on the host, if guests see it as it is there.
     fn own_path(&self) -> Option<&Path> {
-        self.config
-            .container
-            .project
-            .as_ref()
-            .filter(|project| project.is_as_on_host)
-            .map(|project| &*project.directory)
+        self.config.container.project.as_ref().filter(|project| project.is_of_suite).map(|project| &*project.directory)
     }
 
     fn is_in_scenario(&mut self, call: &Call, target: Target, path: &[u8], file: Key) -> bool {

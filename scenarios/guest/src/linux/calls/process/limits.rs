@@ -46,7 +46,7 @@ impl Kernel {
                 return fail(EPERM);
             }
             if let Some(enforced) = enforced.filter(|_| soft != previous[0]) {
-                call.memory.write(SCRATCH_ADDRESS, &on_host(enforced, soft, &self.config)?)?;
+                call.memory.write(SCRATCH_ADDRESS, &on_host(enforced, soft)?)?;
                 self.execute(call, Sysno::prlimit64, &[self.real_id(pid) as u64, resource.into(), SCRATCH_ADDRESS])?;
             }
             self.process(pid).limits[resource as usize] = [soft, hard];

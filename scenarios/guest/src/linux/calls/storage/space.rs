@@ -48,7 +48,7 @@ impl Kernel {
         }
         let allocated = file.len().next_multiple_of(BLOCK);
         let end = match ends.is_empty() {
-            _ if !self.config.has_short_writes || is_direct => None,
+            _ if is_direct => None,
             // It stands for the record that begins a block, which a short run may never write.
             true => None,
             false if self.data.is_exhausted => Some(allocated).filter(|end| *end > write.start),

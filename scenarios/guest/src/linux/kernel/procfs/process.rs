@@ -204,16 +204,15 @@ fn limits(kernel: &Kernel, task: Task) -> Vec<u8> {
     format!("Limit                     Soft Limit           Hard Limit           Units     \n{lines}").into()
 }
 
-fn maps(kernel: &Kernel, task: Task) -> Vec<u8> {
+fn maps(_: &Kernel, task: Task) -> Vec<u8> {
     let line = |Mapping { range, permissions, offset, inode, name, .. }| {
         // The name of an `O_TMPFILE` file holds the host's inode number.
         let name = name.replace(&format!("/#{inode} (deleted)"), "/#0 (deleted)");
         format!("{:08x}-{:08x} {permissions} {offset:08x} 00:00 0 {name}\n", range.start, range.end)
     };
     let mut all = task.host.and_then(|host| mappings(host).ok()).unwrap_or_default();
-    if kernel.config.joins_mappings {
-        all.dedup_by(|next, last| last.join(next));
-    }
+    // A snapshot can keep adjacent anonymous mappings apart.
+    all.dedup_by(|next, last| last.join(next));
     all.into_iter().map(line).collect::<String>().into()
 }
 

@@ -8,7 +8,6 @@ use shaketable_sim::rng::Stream;
 use super::tree::{Entries, Node};
 use crate::Config;
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::sandbox::limits;
 use crate::linux::sandbox::root::{KERNEL_RELEASE, Mount};
 use crate::model::abi::{MILLISECOND, Nanos, SECOND};
 use crate::model::clock::Clock;
@@ -75,7 +74,7 @@ pub(super) fn entries(config: &Config) -> Entries {
     let variable = [
         ("/proc/cpuinfo", Node::Generated(|kernel| cpuinfo(kernel.config.cpus))),
         ("/proc/loadavg", Node::Generated(loadavg)),
-        ("/proc/meminfo", Node::Text(meminfo(limits::memory(config)))),
+        ("/proc/meminfo", Node::Text(meminfo(config.limits.memory))),
         ("/proc/mounts", Node::Link("self/mounts".into())),
         ("/proc/stat", Node::Generated(stat)),
         ("/proc/sys/kernel/domainname", Node::line(config.network.domain_name())),

@@ -27,7 +27,7 @@ impl Config {
     /// Returns the project's path on the host, if programs work there.
     pub(in crate::linux) fn project_in_place(&self) -> Option<&Path> {
         let project = self.container.project.as_ref().filter(|_| self.container.image.is_none())?;
-        (project.works_in_place && !is_private_root(&project.directory)).then_some(&*project.directory)
+        (project.is_of_suite && !is_private_root(&project.directory)).then_some(&*project.directory)
     }
 
     /// Returns the path of the working directory. Build caches contain it.
@@ -44,7 +44,7 @@ impl Project {
     fn provides(&self, (source, target): &(PathBuf, PathBuf)) -> bool {
         let Ok(entry) = target.strip_prefix(SCENARIO).map(|name| self.directory.join(name)) else { return false };
         let is_inner = |link: PathBuf| link.is_relative() && entry.with_file_name(link) == *source;
-        entry == *source || (self.is_as_on_host && entry.read_link().is_ok_and(is_inner))
+        entry == *source || (self.is_of_suite && entry.read_link().is_ok_and(is_inner))
     }
 
     /// Hides the entries that `config` does not show, and adds the mount points of the others.
@@ -90,7 +90,7 @@ impl Sandbox {
         if let Some(wanted) = project {
             match self.mount_project(root, wanted, config) {
                 Ok(()) => {}
-                Err(_) if wanted.is_optional => project = None,
+                Err(_) if !wanted.is_of_suite => project = None,
                 Err(Error(why)) => {
                     let remedy = "move the project to a local file system, with no mount points inside it";
                     return Err(Error(format!("{why}; {remedy}")));
@@ -110,7 +110,7 @@ impl Sandbox {
                 .filter(|home| !is_private_root(home))
                 .try_for_each(|home| self.mount_home(root, home, config))?;
             // A project such as `/tmp` or `/data` would replace a directory of the machine.
-            if project.is_as_on_host && !is_private_root(&project.directory) {
+            if project.is_of_suite && !is_private_root(&project.directory) {
                 self.show_again(SCENARIO, &project.directory)?;
             }
         }

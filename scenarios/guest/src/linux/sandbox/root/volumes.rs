@@ -62,7 +62,7 @@ impl Store {
             && fs::read_dir(&to)?.next().is_none()
         {
             let from = format!("/proc/self/fd/{}/.", directory.as_raw_fd()).into();
-            self.copy((from, to), Some(image), container.is_as_measured, &|_| false)?;
+            self.copy((from, to), Some(image), &|_| false)?;
         }
         Ok(entry)
     }
@@ -109,7 +109,7 @@ impl Store {
                 entry.push(target.file_name().unwrap_or_default());
                 shown.pop();
             }
-            self.copy((source, self.root.path().join(&entry)), None, false, hidden)?;
+            self.copy((source, self.root.path().join(&entry)), None, hidden)?;
         }
         if let Content::File(bytes, attributes) = &volume.content {
             entry.push(target.file_name().unwrap_or_default());
@@ -126,7 +126,6 @@ impl Store {
         &mut self,
         (from, to): (PathBuf, PathBuf),
         image: Option<&Image>,
-        keeps_hard_links: bool,
         hidden: &dyn Fn(&Path) -> bool,
     ) -> io::Result<()> {
         let (mut pending, mut copies) = (vec![(from, to)], BTreeMap::new());
@@ -140,7 +139,7 @@ impl Store {
                 fs::hard_link(copy, &to)?;
             } else if file.is_file() {
                 io::copy(&mut File::open(&from)?, &mut File::create_new(&to)?)?;
-                copies.extend((keeps_hard_links && file.nlink() > 1).then(|| (file.ino(), to.clone())));
+                copies.extend((image.is_some() && file.nlink() > 1).then(|| (file.ino(), to.clone())));
             } else if file.is_symlink() {
                 symlink(fs::read_link(&from)?, &to)?;
             } else {

@@ -3,13 +3,11 @@
 //!
 //! `shaketable test` adds options to the command. These hooks cover what no option can.
 
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 
 /// The start of a line on which a hook reports a result, before the runner does.
 pub(super) const PREFIX: &str = "[shaketable] ";
 
-const DIRECTORY: &str = "/dev/shaketable/";
 const PYTHON: &str = "/dev/shaketable/python";
 
 const FILES: [(&str, &str); 8] = [
@@ -32,14 +30,12 @@ const ONE_ATTEMPT: [(&str, &str); 2] = [("RSPEC_RETRY_RETRY_COUNT=", "1"), ("NEX
 
 /// Returns the paths and the contents of the hooks on the test machine.
 pub(in crate::programs) fn files(program: &Program) -> &'static [(&'static str, &'static str)] {
-    // An older case may have been given a new command.
-    let names_hook = program.suite().is_some_and(|suite| suite.places[0].1.template.contains(DIRECTORY));
-    if names_hook || program.has_suite_with(Feature::StreamedResults) { &FILES } else { &[] }
+    if program.suite().is_some() { &FILES } else { &[] }
 }
 
 /// Completes the variables of a suite, which have the form `NAME=VALUE`.
 pub(in crate::programs) fn add_variables(program: &Program, env: &mut Vec<String>) {
-    if !program.has_suite_with(Feature::StreamedResults) {
+    if program.suite().is_none() {
         return;
     }
     let find = |env: &[String], start: &str| env.iter().position(|variable| variable.starts_with(start));

@@ -18,7 +18,6 @@ use shaketable_guest::SCENARIO;
 use shaketable_sim::time::Span;
 use shaketable_verdicts::suite::Status;
 
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
 use early::Early;
@@ -170,8 +169,6 @@ pub(super) struct Reader {
     has_request: bool,
     /// Whether Node.js has begun to list its failed tests again.
     is_repeating: bool,
-    reads_marks: bool,
-    reads_subtests: bool,
     early: Early,
     marks: Marks,
     /// Whether the totals of a runner with marks have counted a failure.
@@ -185,13 +182,7 @@ pub(super) struct Reader {
 impl Reader {
     pub(super) fn new(program: &Program) -> Reader {
         let is_on_host = program.client.as_ref().is_some_and(|tests| tests.container.image.is_none());
-        let is_in_place = is_on_host && program.model.has(Feature::ProjectInPlace);
-        Reader {
-            reads_marks: program.model.has(Feature::ProgressMarks),
-            reads_subtests: program.model.has(Feature::StreamedResults),
-            project: is_in_place.then(|| format!("{}/", program.paths.top().display())),
-            ..Reader::default()
-        }
+        Reader { project: is_on_host.then(|| format!("{}/", program.paths.top().display())), ..Reader::default() }
     }
 
     fn portable(&self, name: &str) -> String {
@@ -219,13 +210,11 @@ impl Reader {
         let Some((name, status)) = self.result(&line) else {
             self.has_retried |= RETRIES.iter().any(|pattern| pattern.is_match(&line));
             self.add_to_sections(&line);
-            if self.reads_subtests {
-                self.follow_subtests(&line, after);
-            }
+            self.follow_subtests(&line, after);
             if self.results.len() > known {
                 return self.results.last().map(|result| &*result.name);
             }
-            return if self.reads_marks { self.read_beside_marks(&line, after) } else { None };
+            return self.read_beside_marks(&line, after);
         };
         self.marks.on_named_result();
         self.started = None;

@@ -19,7 +19,7 @@ fn results(output: &str) -> Vec<TestResult> {
 
 /// `¦` marks the end of a write within a line.
 fn reader_of(output: &str) -> Reader {
-    let mut reader = Reader { reads_marks: true, reads_subtests: true, ..Reader::default() };
+    let mut reader = Reader::default();
     for line in output.lines() {
         for (index, part) in line.split('¦').enumerate().filter(|_| line.contains('¦')) {
             reader.read_part(part, index == 0, Span::ZERO);
@@ -193,7 +193,7 @@ fn a_late_report_corrects_an_early_result() {
 
 #[test]
 fn a_subtest_ends_when_another_starts_unless_it_is_paused() {
-    let mut reader = Reader { reads_subtests: true, ..Reader::default() };
+    let mut reader = Reader::default();
     for (line, ended) in [
         ("=== RUN   A", None),
         ("=== RUN   A/x", None),

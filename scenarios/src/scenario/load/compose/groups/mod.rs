@@ -178,8 +178,6 @@ fn group(service: &Service, directory: &Path) -> Raw {
         ("restart-after-outage", restart.is_none().then(|| Raw { at: name.at.clone(), kind: RawKind::Flag(true) })),
         ("restart", restart),
         ("max-restarts", max_restarts.flatten()),
-        ("restart-delay", policy.and_then(|policy| span(&policy.delay))),
-        ("restart-window", policy.and_then(|policy| span(&policy.window))),
         ("process", Some(process(service)).filter(|process| !process.entries().is_empty())),
         ("post-start", list(service.post_start.iter().map(command))),
         ("faults", (!service.exemptions.is_empty()).then(|| faults(service))),

@@ -1,0 +1,5 @@
+//! Reads the data that earlier releases have stored. No other module knows its old forms.
+
+pub(crate) mod causes;
+pub(crate) mod program_cases;
+pub(crate) mod program_identity;
