@@ -31,29 +31,31 @@ fn saved(text: &str) -> Vec<(&'static str, Vec<u8>)> {
     let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
     let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
     packed.write_all(windows.as_bytes()).expect("memory takes all");
-    let mut all = vec![
+    vec![
         ("CR", text.replace('\n', "\r").into_bytes()),
         ("no last line end", text.trim_end().into()),
         ("empty lines at the end", format!("{text}\n \n").into_bytes()),
         ("gzip", packed.finish().expect("memory takes all")),
         ("UTF-16", windows.encode_utf16().flat_map(u16::to_le_bytes).collect()),
-        ("UTF-16", text.encode_utf16().flat_map(u16::to_be_bytes).collect()),
+        ("UTF-16", windows.encode_utf16().flat_map(u16::to_be_bytes).collect()),
         ("mark and CRLF", windows.into_bytes()),
-    ];
-    let latin: Option<Vec<u8>> = text.chars().map(|letter| u8::try_from(letter).ok()).collect();
-    all.extend(latin.filter(|_| !text.is_ascii()).map(|latin| ("Latin-1", latin)));
-    all
+    ]
 }
 
-/// Returns a text as a word processor makes it: curly quotes, and no-break spaces outside of them.
-fn pasted(text: &str) -> (&'static str, Vec<u8>) {
-    let part =
-        |(at, part): (usize, &str)| if at % 2 == 0 { part.replace(' ', "\u{a0}") } else { format!("“{part}”") };
-    let line = |line: &str| match line.starts_with('#') || line.contains('\\') {
-        true => line.to_owned(),
-        false => line.split('"').enumerate().map(part).collect(),
-    };
-    ("pasted", text.split_inclusive('\n').map(line).collect::<String>().into_bytes())
+#[test]
+fn other_encodings_and_curly_quotes_are_rejected_with_their_position() {
+    let folder = folder("saved-rejected");
+    let event = |process: &[u8]| [&br#"{"type":"invoke","f":"read","process":"#[..], process, b"}\n"].concat();
+    let history = |process: &[u8]| [event(b"1"), event(process)].concat();
+    for (bytes, args, parts) in [
+        (history(b"\"zo\xeb\""), "check input", ["input:2", "save the file as UTF-8"]),
+        (history("“zoë”".as_bytes()), "check input", ["input:2", "invalid JSON"]),
+        (b"protocol = 'raft'\n# Gr\xf6\xdfe\n".to_vec(), "run input", ["line 2", "save the file as UTF-8"]),
+        ("\nprotocol = “raft”\n".into(), "run input", ["input:2", "“raft”"]),
+    ] {
+        let (code, told) = given(&folder, &bytes, args);
+        assert!(code == 2 && parts.iter().all(|part| told.contains(part)), "exit code {code}: {told}");
+    }
 }
 
 #[test]
@@ -74,7 +76,7 @@ fn histories_mean_the_same_however_they_were_saved() {
         let text = if is_edn { format!("; Größe\n{text}").replace(":type", ":größe 1, :type") } else { text };
         let clean = given(&folder, text.as_bytes(), "check input");
         assert_eq!(clean.0, i32::from(!name.contains("-ok")), "{name}: {}", clean.1);
-        for (how, bytes) in saved(&text).into_iter().chain([pasted(&text)]) {
+        for (how, bytes) in saved(&text) {
             assert_eq!(given(&folder, &bytes, "check input"), clean, "{name}, {how}");
         }
     }
@@ -108,8 +110,7 @@ fn scenarios_cases_traces_and_shards_mean_the_same_however_they_were_saved() {
     ] {
         let clean = given(&folder, text.as_bytes(), args);
         assert_eq!(clean.0, code, "{args}: {}", clean.1);
-        // Nobody types a shard, and its checksum covers every letter.
-        for (how, bytes) in saved(text).into_iter().chain((text != &shard).then(|| pasted(text))) {
+        for (how, bytes) in saved(text) {
             assert_eq!(given(&folder, &bytes, args), clean, "{args}, {how}");
         }
         let piped = given(&folder, text.as_bytes(), &args.replace("input", "-"));
@@ -164,7 +165,7 @@ fn tables_are_read_as_people_make_them() {
                 "read → 9 by process b",
             ),
             ("client,op,start,end\na,acquire,1,2\nb,acquire,3,4".to_owned(), 1, "lock"),
-            (rows("a, \"write\",“1.50”,1,2\nb,read,\"1,5\",3,4"), 0, "2 operations"),
+            (rows("a, \"write\", \"1.50\",1,2\nb,read,\"1,5\",3,4"), 0, "2 operations"),
             (rows("a,read,1,5"), 2, "a return time"),
             (format!("b,read,9,3,4\n{}", rows("a,write,1,1,2")), 2, "data row before the header"),
             (rows("a,write,1,1,2,\"ok\nb,read,,3,4,\"ok\""), 2, "unterminated quote\n  --> stdin:2"),

@@ -15,7 +15,7 @@ pub(crate) mod overrides;
 pub(crate) mod project;
 pub(crate) mod selection;
 
-pub(crate) use shaketable_histories::input::{Text, UNDECODED, decode, is_stdin, pasted, whole};
+pub(crate) use shaketable_histories::input::{Text, UNDECODED, decode, is_stdin, whole};
 
 /// Returns the name of an input without its folder and its extension, to name other files by.
 pub(crate) fn stem(path: &Path) -> String {

@@ -7,14 +7,13 @@ use std::path::{Path, PathBuf};
 
 use shaketable_reports::command;
 use shaketable_sim::sort::CompactSort;
-use toml::de::DeTable;
 
 use crate::input;
 use crate::input::project::REGRESSIONS;
 use crate::input::selection::Selection;
 use crate::output::own_files::{DEFAULT_OUTPUT, is_output_directory};
 use crate::scenario::Scenario;
-use crate::scenario::load::{included_files, is_compose, is_saved_case};
+use crate::scenario::load::{included_files, is_saved_case};
 use crate::scenario::origin::{CaseSettings, load_case, note_stored_copies};
 use crate::scenario::tables::Tables;
 
@@ -116,19 +115,9 @@ fn within_limit(file: impl Read) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Returns the text of a file. What TOML allows as it is stays so: shards and hunts know a scenario
-/// by the digest of its text.
+/// Returns the text of a file.
 pub(crate) fn read_text(path: &Path) -> io::Result<String> {
-    let bytes = within_limit(input::open(path)?)?;
-    let decoded = input::decode(&bytes)?;
-    if is_compose(&Selection::of(path).file, &decoded) {
-        return Ok(decoded);
-    }
-    if let Some(plain) = input::pasted::straightened(&decoded).filter(|_| DeTable::parse(&decoded).is_err()) {
-        return Ok(plain);
-    }
-    let is_allowed = |text: &String| text.trim_start_matches('\u{feff}').replace("\r\n", "\n") == decoded;
-    Ok(String::from_utf8(bytes).ok().filter(is_allowed).unwrap_or(decoded))
+    input::decode(&within_limit(input::open(path)?)?)
 }
 
 /// Strips a leading `./`.
@@ -314,10 +303,9 @@ mod tests {
             assert_eq!(read(name, saved.as_bytes()).as_ref(), Ok(&plain), "{name}");
         }
         let latin: Vec<u8> = text.chars().map(|letter| letter as u8).collect();
-        let sixteen: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for (name, saved) in [("latin.toml", latin), ("16.toml", sixteen)] {
-            assert_eq!(read(name, &saved).as_ref(), Ok(&plain), "{name}");
-        }
+        assert!(read("latin.toml", &latin).unwrap_err().contains("latin.toml: line 1 cannot be decoded; save"));
+        let sixteen: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(read("16.toml", &sixteen), Ok(plain));
     }
 
     #[test]

@@ -19,7 +19,7 @@ use crate::execution::reproduce::{from_seed, shrinking};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Executed, Runner};
 use crate::guard::journal;
-use crate::input::{self, Text, UNDECODED, pasted};
+use crate::input::{self, Text, UNDECODED};
 use crate::output::shell::quoted;
 use crate::registry::CHECKS;
 use crate::runtime::Cancelled;
@@ -271,7 +271,7 @@ fn file_lines(path: &Path, lines: Lines<'_>) -> Result<(), String> {
         let read = if json::is_compact(text.trim_ascii()) && serde_json::from_str::<IgnoredAny>(text).is_ok() {
             lines(text.trim_ascii())
         } else {
-            let line: Value = pasted::json(text)
+            let line: Value = serde_json::from_str(text)
                 .map_err(|error| wrong(format!("invalid JSON: {error}"), "a trace has one JSON object per line"))?;
             lines(&line.to_string())
         };

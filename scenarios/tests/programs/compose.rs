@@ -157,11 +157,10 @@ fn errors_point_into_their_file() {
 #[test]
 fn files_are_read_however_they_were_saved() {
     let project = project("saved", &[]);
-    let encodings: [fn(&str) -> Vec<u8>; 4] = [
+    let encodings: [fn(&str) -> Vec<u8>; 3] = [
         |text| format!("\u{feff}{}", text.replace('\n', "\r\n")).into(),
         |text| text.replace('\n', "\r").into(),
         |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        |text| text.chars().map(|letter| letter as u8).collect(),
     ];
     for encode in encodings {
         let compose = format!("{IDLE}    tmpfs: /tmp/${{COMPOSE_WORD}}\n");

@@ -23,7 +23,6 @@ use super::source::{Lines, Records};
 use super::words::{Asked, answered, asked, own_asked, own_word};
 use crate::event::{Event, FIELDS, Item, Items, Kind, Mistake, operation_name};
 use crate::formats::fast::scan::Syntax;
-use crate::input::pasted;
 use crate::memory;
 use crate::roles::{self, Role, relevant};
 use crate::time::Time;
@@ -82,7 +81,7 @@ impl<'a> Ndjson<'a> {
         if text.len() > LONG_LINE && !memory::is_available(parsed_size(text)) {
             return Err(memory::exhausted(line));
         }
-        let read: Value = pasted::json(text).map_err(|error| {
+        let read: Value = serde_json::from_str(text).map_err(|error| {
             // The error has the column, but counts lines from this one. The line number is known
             // here.
             let why = error.to_string();

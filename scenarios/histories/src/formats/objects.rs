@@ -3,9 +3,8 @@
 use std::io::BufRead;
 
 use super::fast::FastPath;
-use super::source::{LONGEST, Records, letter_ahead, not_utf8, too_long, unreadable};
+use super::source::{LONGEST, Records, not_utf8, too_long, unreadable};
 use crate::event::{Event, Mistake};
-use crate::input::pasted::{is_blank, straight_quote};
 
 /// The objects of a stream, each with the line where it begins.
 pub(crate) struct Objects<R> {
@@ -41,10 +40,8 @@ impl<R: BufRead> Objects<R> {
     }
 
     fn skip_separators(&mut self) -> Result<(), Mistake> {
-        let is_between = |letter: char| letter.is_ascii_whitespace() || is_blank(letter) || ",[]".contains(letter);
-        while let Some(letter) = letter_ahead(&mut self.input, self.line)?.filter(|letter| is_between(*letter)) {
-            self.input.consume(letter.len_utf8());
-            self.line += u64::from(letter == '\n');
+        while self.peek()?.is_some_and(|byte| byte.is_ascii_whitespace() || b",[]".contains(&byte)) {
+            self.take()?;
         }
         Ok(())
     }
@@ -67,15 +64,12 @@ impl<R: BufRead> Objects<R> {
             Some(_) => return Err(Mistake::new(begun, "expected a JSON object", "each event must be an object")),
         }
         let (mut bytes, mut depth, mut quoted, mut escaped) = (Vec::new(), 0_u32, false, false);
-        // Whether the present string began with a curly quote.
-        let mut curly = false;
         while let Some(byte) = self.take()? {
             bytes.push(byte);
             match byte {
                 _ if escaped => escaped = false,
                 b'\\' if quoted => escaped = true,
-                b'"' => (quoted, curly) = (!quoted, false),
-                0x80.. if quoted == curly && ends_with_curly_quote(&bytes) => (quoted, curly) = (!quoted, !quoted),
+                b'"' => quoted = !quoted,
                 b'{' if !quoted => depth += 1,
                 b'}' if !quoted => depth -= 1,
                 _ => {}
@@ -89,11 +83,6 @@ impl<R: BufRead> Objects<R> {
         }
         Err(Mistake::new(begun, "unterminated object", "close the object with `}`"))
     }
-}
-
-fn ends_with_curly_quote(bytes: &[u8]) -> bool {
-    let last = bytes.last_chunk::<3>().and_then(|last| str::from_utf8(last).ok()?.chars().next());
-    last.and_then(straight_quote) == Some('"')
 }
 
 impl<R: BufRead> Records for Objects<R> {

@@ -8,7 +8,6 @@ use super::columns::Header;
 use super::fast::FastPath;
 use crate::event::{Event, Mistake};
 use crate::input::UNDECODED;
-use crate::input::pasted::{is_blank, straight_quote};
 use crate::value::cut;
 
 /// Maximum length of a line, or of an event on several lines, in bytes.
@@ -44,12 +43,11 @@ impl Format {
 /// # Errors
 /// If it is no history.
 pub(crate) fn recognised(head: &str) -> Result<Format, Mistake> {
-    let blank = |letter: char| letter.is_whitespace() || is_blank(letter) || letter == ',';
+    let blank = |letter: char| letter.is_whitespace() || letter == ',';
     let begun = head.trim_start_matches(blank);
     let line = 1 + head[..head.len() - begun.len()].matches('\n').count() as u64;
     let first = begun.lines().next().unwrap_or_default();
-    let mut letters =
-        begun.chars().filter(|letter| !blank(*letter)).map(|letter| straight_quote(letter).unwrap_or(letter));
+    let mut letters = begun.chars().filter(|letter| !blank(*letter));
     let header = || Header::find(head);
     match (letters.next(), letters.next(), letters.next()) {
         (Some('{'), Some('"' | '}'), _) | (Some('['), Some('{'), Some('"')) => Ok(Format::Ndjson),
@@ -91,15 +89,6 @@ const ALLOWED: &str = "a history consists of JSON objects, EDN maps, Jepsen log 
 /// Creates a mistake for input that cannot be read.
 pub(crate) fn unreadable(line: u64, error: &io::Error) -> Mistake {
     Mistake::new(line, format!("read error: {error}"), "the input after this line was not read")
-}
-
-/// Returns the next character of a stream, if it has one, without taking it.
-///
-/// # Errors
-/// If the stream cannot be read.
-pub(crate) fn letter_ahead(input: &mut impl BufRead, line: u64) -> Result<Option<char>, Mistake> {
-    let bytes = input.fill_buf().map_err(|error| unreadable(line, &error))?;
-    Ok(bytes[..bytes.len().min(4)].utf8_chunks().next().and_then(|chunk| chunk.valid().chars().next()))
 }
 
 /// The lines of a stream, with their numbers and without line ends. Ends after the first line that

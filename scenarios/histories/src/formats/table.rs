@@ -17,7 +17,6 @@ use super::source::{LONGEST, not_utf8, too_long, unreadable};
 use super::typed::cell_value;
 use super::words::{answered, asked, own_asked, own_word};
 use crate::event::{Event, Item, Items, Kind, Mistake};
-use crate::input::pasted::{is_blank, straight_quote};
 use crate::roles::relevant;
 use crate::time::Time;
 use crate::value::{Value, cut};
@@ -256,9 +255,8 @@ impl Row<'_> {
 /// Returns a cell without the space and quotes around it, and without the apostrophe that keeps a
 /// spreadsheet from calculating it.
 fn text(cell: &str) -> &str {
-    let cell = cell.trim_matches(|letter: char| letter.is_whitespace() || is_blank(letter));
-    let is_quote = |letter: char| straight_quote(letter).unwrap_or(letter) == '"';
-    let cell = cell.strip_prefix(is_quote).and_then(|rest| rest.strip_suffix(is_quote)).unwrap_or(cell);
+    let cell = cell.trim();
+    let cell = cell.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell);
     cell.strip_prefix('\'').filter(|rest| rest.starts_with(['=', '+', '-', '@', '\t', '\n'])).unwrap_or(cell)
 }
 

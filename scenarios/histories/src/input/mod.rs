@@ -1,4 +1,4 @@
-//! Opens what people give the program: files and stdin, compressed or not, however they were saved.
+//! Opens what people give the program: files and stdin, compressed or not.
 
 use std::fs::File;
 use std::io::{self, Cursor, Read};
@@ -6,7 +6,6 @@ use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
 
-pub mod pasted;
 mod text;
 
 pub use text::{Text, UNDECODED, decode};

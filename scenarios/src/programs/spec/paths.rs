@@ -34,8 +34,8 @@ pub(in crate::programs) struct Paths {
 
 /// Returns whether a TOML file is a scenario or a saved case.
 fn is_scenario(path: &Path) -> bool {
-    let text = String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).replace(['\0', '\u{feff}', '\u{fffd}'], "");
-    let mut top_level = text.split(['\n', '\r']).map(str::trim).take_while(|line| !line.starts_with('['));
+    let text = fs::read(path).and_then(|bytes| crate::input::decode(&bytes)).unwrap_or_default();
+    let mut top_level = text.lines().map(str::trim).take_while(|line| !line.starts_with('['));
     top_level
         .any(|line| line.split_once('=').is_some_and(|(key, _)| key.trim().trim_matches(['"', '\'']) == "protocol"))
 }

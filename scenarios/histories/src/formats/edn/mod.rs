@@ -10,9 +10,8 @@
 use std::io::BufRead;
 
 use super::fast::FastPath;
-use super::source::{LONGEST, letter_ahead, not_utf8, too_long, unreadable};
+use super::source::{LONGEST, not_utf8, too_long, unreadable};
 use crate::event::{Event, Mistake};
-use crate::input::pasted::{is_blank, straight_quote};
 use crate::value::Value;
 
 /// Maximum depth of nested forms.
@@ -73,7 +72,6 @@ impl<R: BufRead> Edn<R> {
                     // Space between forms belongs to none of them.
                     self.taken = self.taken.saturating_sub(1);
                 }
-                Some(0x80..) if self.take_if(is_blank)? => {}
                 other => return Ok(other),
             }
         }
@@ -94,13 +92,6 @@ impl<R: BufRead> Edn<R> {
             }
         }
         Ok(byte)
-    }
-
-    /// Takes the next character if it is such a one, which is no line end.
-    fn take_if(&mut self, wanted: fn(char) -> bool) -> Result<bool, Mistake> {
-        let letter = letter_ahead(&mut self.input, self.line)?.filter(|letter| wanted(*letter));
-        self.input.consume(letter.map_or(0, char::len_utf8));
-        Ok(letter.is_some())
     }
 
     fn peek(&mut self) -> Result<Option<u8>, Mistake> {
@@ -125,8 +116,7 @@ impl<R: BufRead> Edn<R> {
             b'[' => Value::List(self.items(b']', depth)?),
             b'(' => Value::List(self.items(b')', depth)?),
             b'{' => self.map(depth)?,
-            b'"' => Value::Text(self.take().and_then(|_| self.string(false))?),
-            0x80.. if self.take_if(is_curly)? => Value::Text(self.string(true)?),
+            b'"' => Value::Text(self.take().and_then(|_| self.string())?),
             b'\\' => Value::Text(self.character()?),
             b':' => Value::Word(self.token()?),
             byte if is_token(byte) => self.atom()?,
@@ -200,11 +190,11 @@ impl<R: BufRead> Edn<R> {
         self.nested(depth + 1)?.ok_or_else(|| self.wrong("missing form after a tag or `#_`", "expected an EDN form"))
     }
 
-    /// Reads a string behind its quote. One that began with a curly quote may end with one.
-    fn string(&mut self, curly: bool) -> Result<String, Mistake> {
+    /// Reads a string behind its quote.
+    fn string(&mut self) -> Result<String, Mistake> {
         let begun = self.line;
         let mut bytes = Vec::new();
-        while !(curly && self.take_if(is_curly)?) {
+        loop {
             match self.take()? {
                 Some(b'"') => break,
                 Some(b'\\') => {
@@ -298,7 +288,6 @@ impl<R: BufRead> Edn<R> {
         self.taken += bytes.len();
         while let Some(byte) = self.peek()?
             && (is_token(byte) || byte == b'#')
-            && (byte.is_ascii() || !self.take_if(is_blank)?)
         {
             bytes.push(byte);
             self.take()?;
@@ -345,10 +334,6 @@ impl<R: BufRead> Edn<R> {
     fn wrong(&self, given: impl Into<String>, allowed: impl Into<String>) -> Mistake {
         Mistake::new(self.line, given, allowed)
     }
-}
-
-fn is_curly(letter: char) -> bool {
-    straight_quote(letter) == Some('"')
 }
 
 /// Returns whether a byte can be part of a keyword, a symbol or a number.

@@ -34,7 +34,6 @@ fn forms_are_read() {
         ("[##NaN ##-Inf 1]", "[##NaN ##-Inf 1]"),
         ("#:a{:b 1, :c/d 2, 3 4}", "{3 4, :a/b 1, :c/d 2}"),
         ("ａ", "ａ"),
-        ("\u{feff}{:a\u{a0}“b c”\u{a0}}", "{:a \"b c\"}"),
         ("{:a}", ""),
     ] {
         match expected {
@@ -62,7 +61,6 @@ fn what_is_wrong_is_said_with_its_line() {
         ("\"\\u12\"", 1),
         ("\"\\ud83d\"", 1),
         ("\"\\ud83d\\u0041\"", 1),
-        ("[“a]", 1),
         ("@", 1),
         ("[\n^", 2),
     ] {
