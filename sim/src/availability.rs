@@ -391,6 +391,6 @@ impl ClientWait {
 fn percentiles(spans: &[Span]) -> Option<[Span; 4]> {
     let mut nanos: Vec<u64> = spans.iter().map(|span| span.as_nanos()).collect();
     nanos.sort_unstable();
-    let count = nanos.len();
-    (count > 0).then(|| PERCENTILES.map(|(_, percent)| Span::nanos(nanos[(count * percent).div_ceil(100) - 1])))
+    let at = |percent| crate::sort::percentile(&nanos, percent).map_or(Span::ZERO, Span::nanos);
+    (!nanos.is_empty()).then(|| PERCENTILES.map(|(_, percent)| at(percent)))
 }

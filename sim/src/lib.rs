@@ -9,6 +9,7 @@ pub mod rng;
 #[doc(hidden)]
 pub mod sort;
 pub mod sorted;
+pub mod text;
 pub mod time;
 
 pub mod history;

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-pub(crate) use super::shorten::{cut, truncate};
+pub(crate) use super::shorten::cut;
 
 /// Keys that only say that a value is nested. Their values stand without them.
 const WRAPPERS: [&str; 10] = ["op", "step", "payload", "command", "action", "ret", "outcome", "layer", "key", "word"];

@@ -5,6 +5,7 @@ use shaketable_sim::param::Args;
 use shaketable_sim::protocol::internal::{HOSTED_FAULTS, PROTOCOL_FAULTS};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
+use toml::de::DeValue;
 
 use super::rounded;
 use crate::recording::{Band, LaneAt, Place, Recording};
@@ -13,23 +14,13 @@ pub(crate) fn built_in(kind: &str) -> Option<&'static FaultType> {
     FAULTS.iter().chain(&HOSTED_FAULTS).chain(&PROTOCOL_FAULTS).find(|known| known.name == kind)
 }
 
-/// Splits an inline table of TOML into its keys and values.
+/// Returns the keys and values of an inline table of TOML, as they are written and in their order.
 fn entries(table: &str) -> Option<Vec<(&str, &str)>> {
-    let inner = table.trim().strip_prefix('{')?.strip_suffix('}')?;
-    let (mut depth, mut quoted, mut escaped) = (0, false, false);
-    let separates = |letter: char| {
-        match letter {
-            _ if escaped => escaped = false,
-            '\\' => escaped = quoted,
-            '"' => quoted = !quoted,
-            '[' | '{' if !quoted => depth += 1,
-            ']' | '}' if !quoted => depth -= 1,
-            _ => return letter == ',' && depth == 0 && !quoted,
-        }
-        false
-    };
-    let entries = inner.split(separates).filter(|entry| !entry.trim().is_empty());
-    entries.map(|entry| entry.trim().split_once(" = ")).collect()
+    let table = table.trim();
+    let parsed = DeValue::parse(table).ok()?;
+    let mut spans = Vec::from_iter(parsed.get_ref().as_table()?.iter().map(|(key, value)| (key.span(), value.span())));
+    spans.compact_sort_by_key(|(key, _)| key.start);
+    spans.into_iter().map(|(key, value)| table.get(key).zip(table.get(value))).collect()
 }
 
 /// The entries whose values are not the defaults of this type of fault. The target always stays.
@@ -178,4 +169,17 @@ pub(crate) fn cut_links(recording: &Recording, band: &Band) -> Option<Vec<(LaneA
     links.compact_sort();
     links.dedup();
     Some(links)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_keep_their_order_and_their_text() {
+        let table = r#"{ node = ["a,b", "}"], on = { b = 1, a = [[2], []] }, at = "1s" }"#;
+        let expected = [("node", r#"["a,b", "}"]"#), ("on", "{ b = 1, a = [[2], []] }"), ("at", "\"1s\"")];
+        assert_eq!(entries(table).unwrap(), expected);
+        assert_eq!(entries("{}"), Some(Vec::new()));
+    }
 }

@@ -1,6 +1,7 @@
 //! Describes an event of the slice: what happened, and its effects.
 
 use serde_json::Value;
+use shaketable_sim::text::first_items;
 
 use super::contents::{REPLICATION, body, cut, label, log_line, record};
 use super::{Failure, Mark, Row, effects, faults, notes, rounded};
@@ -233,9 +234,7 @@ fn describe_effects(failure: &Failure<'_>, place: Place, line: &Value) -> Vec<St
 }
 
 fn listed(items: &[String], between: &str) -> String {
-    let more = items.len().saturating_sub(EACH);
-    let shown = items[..items.len() - more].join(between);
-    if more == 0 { shown } else { format!("{shown} and {more} more") }
+    first_items(items, EACH, between)
 }
 
 /// What a crash destroyed. Nodes that lose the same share an entry.

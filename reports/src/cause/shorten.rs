@@ -32,14 +32,6 @@ pub(crate) fn cut(text: &str, longest: usize) -> String {
     format!("{}…{closers}", &text[..end])
 }
 
-/// Keeps as many characters as fit, for raw data and the margin of a diagram.
-pub(crate) fn truncate(text: &str, longest: usize) -> String {
-    if text.chars().count() <= longest {
-        return text.to_owned();
-    }
-    text.chars().take(longest.saturating_sub(1)).chain(['…']).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::cut;

@@ -1,6 +1,7 @@
 //! The selected events, and what all formats need to know about them.
 
 use serde_json::Value;
+use shaketable_sim::text::truncate;
 use shaketable_sim::trace::json::{self, Object};
 
 use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Origin, Place, Recording, Violation};
@@ -186,9 +187,5 @@ impl<'r> View<'r> {
 
 /// Puts a text on one line and cuts it to `most` characters.
 pub(super) fn short(text: &str, most: usize) -> String {
-    let line = visible(&text.split_whitespace().collect::<Vec<_>>().join(" "));
-    if line.chars().count() <= most {
-        return line;
-    }
-    format!("{}…", line.chars().take(most - 1).collect::<String>())
+    truncate(&visible(&text.split_whitespace().collect::<Vec<_>>().join(" ")), most)
 }

@@ -6,6 +6,7 @@
 //!   For the rest of the run, only [outcomes](Later) are compared.
 
 use serde_json::Value;
+use shaketable_sim::text::and_more;
 
 use crate::recording::{Change, Event, Place, Recording};
 use crate::results::divergence::{Later, later};
@@ -116,9 +117,7 @@ impl EventText {
             self.changes.iter().filter(|change| !other.changes.contains(change)).cloned().collect();
         let effects = &self.effects[first..];
         lines.extend(effects.iter().take(EFFECTS_MAX).cloned());
-        if effects.len() > EFFECTS_MAX {
-            lines.push(format!("… and {} more", effects.len() - EFFECTS_MAX));
-        }
+        lines.extend(and_more("… ", effects.len(), EFFECTS_MAX));
         if lines.is_empty() {
             lines.push("no further effects".to_owned());
         }

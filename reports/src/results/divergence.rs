@@ -5,6 +5,7 @@
 
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
+use shaketable_sim::text::first_items;
 use shaketable_sim::time::Instant;
 
 use crate::recording::{Fate, LaneAt, Operation, Place, Recording};
@@ -86,11 +87,7 @@ fn leaders(run: &Recording, common: usize, until: Instant) -> Vec<String> {
 }
 
 fn listed(led: &[String]) -> String {
-    match led {
-        [] => "none".to_owned(),
-        few if few.len() <= LEADERS => few.join(", "),
-        many => format!("{} and {} more", many[..LEADERS].join(", "), many.len() - LEADERS),
-    }
+    if led.is_empty() { "none".to_owned() } else { first_items(led, LEADERS, ", ") }
 }
 
 fn answers(both: [&Recording; 2], id: &str) -> Option<Later> {

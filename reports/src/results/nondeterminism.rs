@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::cause::contents::truncate;
+use shaketable_sim::text::truncate;
 
 /// Maximum length of a value, in characters.
 const LONGEST: usize = 60;

@@ -1,7 +1,7 @@
 //! How small the failures become that a search has found.
 
 use serde_json::{Value, json};
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sort::{CompactSort, percentile};
 use shaketable_sim::time::Span;
 
 use super::shrink::{Shrunk, shrunk_json};
@@ -59,7 +59,7 @@ impl ShrinkTable {
     pub(crate) fn median(&self) -> Span {
         let mut times: Vec<Span> = self.rows.iter().map(|row| row.took).collect();
         times.compact_sort();
-        times.get(times.len().saturating_sub(1) / 2).copied().unwrap_or(Span::ZERO)
+        percentile(&times, 50).unwrap_or(Span::ZERO)
     }
 }
 

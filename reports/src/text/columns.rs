@@ -88,17 +88,10 @@ impl Fragment for Word<'_> {
 
 /// Breaks a text into lines of at most `room` columns. A word that is longer is broken too.
 pub(super) fn wrap_words(text: &str, room: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in super::visible(text).split_whitespace() {
-        for piece in word.chars().collect::<Vec<_>>().chunks(room.max(1)).map(String::from_iter) {
-            match lines.last_mut() {
-                Some(line) if line.is_empty() => *line = piece,
-                Some(line) if width(line) + 1 + width(&piece) <= room => *line += &format!(" {piece}"),
-                _ => lines.push(piece),
-            }
-        }
-    }
-    lines
+    let letters = Vec::from_iter(super::visible(text).chars());
+    let pieces = letters.split(|letter| letter.is_whitespace()).flat_map(|word| word.chunks(room.max(1)));
+    let pieces = Vec::from_iter(pieces.map(String::from_iter));
+    lines(&Vec::from_iter(pieces.iter().map(String::as_str)), room)
 }
 
 #[cfg(test)]
@@ -136,5 +129,7 @@ mod tests {
         assert_eq!(wrapped(words(), 2, 12), "alpha beta\n  gamma ray");
         assert_eq!(wrap("一二 三四\n五 unbreakable-word", 9), ["一二 三四", "五", "unbreakable-word"]);
         assert!(wrap(" ", 9).is_empty());
+        assert_eq!(wrap_words("a  b unbreakable c", 5), ["a b", "unbre", "akabl", "e c"]);
+        assert_eq!(wrap_words("", 5), [""]);
     }
 }

@@ -1,6 +1,7 @@
 //! Events in words: describes a line of a trace.
 
 use serde_json::Value;
+use shaketable_sim::text::{and_more, first_chars};
 
 use crate::cause::faults::without_defaults;
 use crate::recording::routine::is_log_record;
@@ -46,9 +47,7 @@ pub fn describe_event(line: &Value, length: Length) -> Vec<String> {
             count += usize::from(!is_command_output);
             words.extend((is_command_output || count <= length.effects).then(|| effect_sentence_at(effect, length)));
         }
-        if let more @ 1.. = count.saturating_sub(length.effects) {
-            words.push(format!("… and {more} more"));
-        }
+        words.extend(and_more("… ", count, length.effects));
     }
     words
 }
@@ -180,9 +179,7 @@ fn loss_text(effect: &Value, length: Length) -> String {
     if let (Some(first), Some(true)) = (what.first_mut(), effect.get("torn").and_then(Value::as_bool)) {
         first.push_str(" (torn: a damaged record remains)");
     }
-    if let Some(more) = unsynced.len().checked_sub(length.effects + 1) {
-        what.push(format!("and {} more", more + 1));
-    }
+    what.extend(and_more("", unsynced.len(), length.effects));
     let what = what.join("; ");
     let count = unsynced.len();
     match (effect.get("durable").and_then(Value::as_u64).unwrap_or(0), count) {
@@ -216,10 +213,7 @@ fn content_at(body: Option<&Value>, length: Length) -> String {
         Some(fields) if fields.len() == 1 => fields.values().map(plain).collect(),
         _ => plain(body),
     });
-    if body.chars().count() <= length.content {
-        return body;
-    }
-    format!("{}…", body.chars().take(length.content).collect::<String>())
+    first_chars(&body, length.content)
 }
 
 /// JSON without punctuation: `term 3, vote none`.

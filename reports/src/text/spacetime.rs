@@ -8,9 +8,10 @@ use serde_json::Value;
 use shaketable_sim::id::{ClientId, NodeId};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
+use shaketable_sim::text::truncate;
 use shaketable_sim::time::Instant;
 
-use crate::cause::contents::{self, truncate};
+use crate::cause::contents;
 use crate::collect::CollectSorted;
 use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Operation, Place, Recording, Stop};
 use crate::text::event_text::{event_sentence, fault_summary};

@@ -5,6 +5,7 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 
 use crate::recording::{LaneAt, LaneKind, Name, Place, Recording};
+use crate::text::columns::cut;
 use crate::text::{Cell, Style, Tint, table, width};
 
 /// Maximum length of a value, in characters.
@@ -82,8 +83,8 @@ fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
             recording.about.protocol == "program" && default(change.field).is_some_and(|(_, default)| *default == value)
         };
         let text = match was.filter(|was| changed && !is_unreported(was)) {
-            Some(was) => format!("{} → {}", cut(was), cut(value)),
-            None => cut(value),
+            Some(was) => format!("{} → {}", cut(was, LONGEST), cut(value, LONGEST)),
+            None => cut(value, LONGEST),
         };
         let state = states.get_or_default(lane);
         if is_unreported(value) || value.is_empty() && !changed {
@@ -124,14 +125,6 @@ fn fields(recording: &Recording, states: &Map<LaneAt, Map<Name, Part>>, columns:
     });
     all.compact_sort_by_key(|(field, _, _)| (known(*field), *field));
     all.into_iter().map(|(field, _, _)| field).collect()
-}
-
-/// Shortens a long text at its end.
-fn cut(text: &str) -> String {
-    if width(text) <= LONGEST {
-        return text.to_owned();
-    }
-    text.chars().take(LONGEST - 1).chain(['…']).collect()
 }
 
 #[cfg(test)]

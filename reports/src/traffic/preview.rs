@@ -1,7 +1,8 @@
 //! Makes bytes from the network short, printable and free of credentials.
 
+use shaketable_sim::text::truncate;
+
 use super::secrets;
-use crate::cause::contents::truncate;
 
 /// Maximum length of the text of a message, in characters.
 pub(super) const MAX_TEXT: usize = 160;

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_sim::id::ClientId;
 use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sort::{CompactSort, percentile};
 use shaketable_sim::time::{Instant, Span};
 
 use super::exchange::{CONNECT, rough};
@@ -86,7 +86,7 @@ struct Habit {
 impl Habit {
     /// The lower median, so that of two latencies the normal one counts.
     fn median(&self) -> Option<Span> {
-        self.latencies.get(self.latencies.len().checked_sub(1)? / 2).copied()
+        percentile(&self.latencies, 50)
     }
 
     fn is_exceeded(&self, span: Span, (least, factor): (Span, u64)) -> bool {

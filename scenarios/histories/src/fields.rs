@@ -3,6 +3,8 @@
 
 use std::mem::take;
 
+use shaketable_sim::text::and_more;
+
 use super::calls::IgnoredField;
 use super::event::{Event, Kind};
 use super::models::signature;
@@ -125,7 +127,7 @@ impl OtherFields {
             (&self.indeterminate, "an error makes the outcome of an operation unknown"),
             (&self.contradictory, "an `ok` event with a value counts as completed, despite its error"),
         ] {
-            let more = if errors.count > 1 { format!(", and {} more", errors.count - 1) } else { String::new() };
+            let more = and_more(", ", errors.count as usize, 1).unwrap_or_default();
             notes.extend((errors.count > 0).then(|| format!("{what}: {}{more}", errors.first)));
         }
         let mut names: Vec<String> = Vec::new();

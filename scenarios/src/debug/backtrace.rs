@@ -1,5 +1,7 @@
 //! Reduces the backtrace of a panic to the frames of the protocol.
 
+use shaketable_sim::text::and_more;
+
 /// Maximum number of frames that are shown.
 const FRAMES: usize = 30;
 
@@ -63,9 +65,7 @@ pub(crate) fn trimmed(backtrace: &str) -> Vec<String> {
         "" => format!("  {}", frame.function),
         location => format!("  {} at {location}", frame.function),
     }));
-    if own.len() > FRAMES {
-        lines.push(format!("  … and {} more frames", own.len() - FRAMES));
-    }
+    lines.extend(and_more("  … ", own.len(), FRAMES).map(|more| more + " frames"));
     if own.is_empty() {
         lines.push("  (no frames outside the simulator)".to_owned());
     }

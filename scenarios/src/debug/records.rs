@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::fmt::Display;
 
 use log::Level;
+use shaketable_sim::text::first_bytes;
 
 /// Maximum number of records of one event, and of bytes in a record.
 const RECORDS: usize = 100;
@@ -23,8 +24,7 @@ pub(super) fn add(level: Level, target: &str, text: &dyn Display) {
     }
     // Formatting runs the user's code, which may log too.
     let line = format!("{level} {target}: {text}");
-    let (start, rest) = line.split_at(line.floor_char_boundary(BYTES));
-    let line = start.replace(char::is_control, " ") + if rest.is_empty() { "" } else { "…" };
+    let line = first_bytes(&line, BYTES).replace(char::is_control, " ");
     PENDING.with_borrow_mut(|pending| pending.push(line));
 }
 

@@ -6,6 +6,7 @@ use shaketable_sim::digest::digest_of;
 use shaketable_sim::plan::Fork;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict};
+use shaketable_sim::text::{and_more, first_chars};
 use shaketable_sim::time::Instant;
 use shaketable_sim::trace::{Sink, TextSink, json};
 use shaketable_sim::world::Continuation;
@@ -174,14 +175,10 @@ fn event_story(mut line: Value) -> Vec<String> {
         line["effects"].as_array_mut().and_then(Vec::pop);
     }
     let (preposition, event) = (if has_panicked { "In" } else { "After" }, line["id"].as_u64().unwrap_or(0));
-    let shorten = |text: String| match text.char_indices().nth(EFFECT_LENGTH) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
-    };
-    let mut words = describe_event(&line, Length::FULL).into_iter().map(shorten);
+    let mut words = describe_event(&line, Length::FULL).into_iter().map(|text| first_chars(&text, EFFECT_LENGTH));
     let mut story = vec![format!("{preposition} event {}: {}", grouped(event), words.next().unwrap_or_default())];
     story.extend(words.by_ref().take(EFFECTS).map(|effect| format!("  {effect}")));
-    story.extend((words.len() > 0).then(|| format!("  … and {} more", words.len())));
+    story.extend(and_more("  … ", words.len(), 0));
     story
 }
 

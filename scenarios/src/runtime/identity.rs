@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::text::first_items;
 
 /// The maximum number of differing inputs to name.
 const SHOWN_INPUTS: usize = 4;
@@ -37,10 +38,7 @@ impl SystemIdentity {
         // The status of a file usually changes with its content.
         let is_implied = |name: &str| name.strip_prefix(STATUS).is_some_and(|file| names.binary_search(&file).is_ok());
         let names: Vec<&str> = names.iter().copied().filter(|name| !is_implied(name)).collect();
-        let mut text = names[..names.len().min(SHOWN_INPUTS)].join(", ").replace(char::is_control, " ");
-        if names.len() > SHOWN_INPUTS {
-            text += &format!(" and {} more", names.len() - SHOWN_INPUTS);
-        }
+        let text = first_items(&names, SHOWN_INPUTS, ", ").replace(char::is_control, " ");
         (!names.is_empty()).then_some(text)
     }
 }

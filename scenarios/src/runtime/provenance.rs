@@ -8,6 +8,7 @@ use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::internal::CrashSite;
+use shaketable_sim::text::and_more;
 use shaketable_sim::time::{Instant, Span};
 
 /// The default number of seeds to try when a case of programs does not replay exactly.
@@ -157,8 +158,8 @@ impl Provenance {
         });
         let mut lines: Vec<String> =
             model.into_iter().chain(cpu).chain(ranked(0).chain(ranked(1)).take(SHOWN_FILES)).collect();
-        if let more @ 1.. = files.len().saturating_sub(SHOWN_FILES) {
-            lines.push(format!("and {more} more files differ"));
+        if let Some(more) = and_more("", files.len(), SHOWN_FILES) {
+            lines.push(more + " files differ");
         } else if lines.is_empty() {
             lines.push(
                 "the files and the processor match the recording, so the case, its path or the simulator has changed"

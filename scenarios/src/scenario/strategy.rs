@@ -7,6 +7,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::swarm::{FaultModel, Swarm, aimed, priorities};
+use shaketable_sim::text::and_more;
 use shaketable_sim::time::Instant;
 
 use crate::input::selection::Selection;
@@ -29,7 +30,7 @@ pub(crate) fn note_ignored_choices(scenarios: &[Scenario]) {
     let mut scripted = scenarios.iter().filter(|it| it.strategy != Strategy::File && it.is_scripted());
     if let Some(first) = scripted.next() {
         let (name, time) = (first.path.display(), first.fault_model().patience.times(ELECTIONS));
-        let others = Some(scripted.count()).filter(|&count| count > 0).map(|count| format!(" and {count} more"));
+        let others = and_more(" ", scripted.count(), 0);
         tell_once(format!(
             "note: no faults are generated for {name}{}, because its recovery bound is below {time}; raise \
              `within` in [heal]\n",

@@ -6,6 +6,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::run::{Run, Violation};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
+use shaketable_sim::text::and_more;
 use shaketable_sim::time::Instant;
 
 use crate::registry::AnyService;
@@ -81,7 +82,7 @@ fn varied_faults(to: Instant, applied: &[InjectedFault]) -> Vec<String> {
     shown.compact_sort_by_key(|&index| (repetitions(index), std::cmp::Reverse(index)));
     shown.truncate(MAX_SHOWN);
     shown.compact_sort();
-    let more = (effective.len() > MAX_SHOWN).then(|| format!("… and {} more", effective.len() - MAX_SHOWN));
+    let more = and_more("… ", effective.len(), MAX_SHOWN);
     shown.into_iter().map(|index| told_briefly(effective[index])).chain(more).collect()
 }
 
@@ -112,7 +113,7 @@ fn faults_at_heal(heal: Instant, to: Instant, applied: &[InjectedFault], plan: &
     ranked.compact_sort_by_key(|&index| std::cmp::Reverse(applied[index].acted));
     let weakest = ranked.get(MAX_SHOWN..).unwrap_or_default();
     let kept = (0..applied.len()).filter(|index| !weakest.contains(index)).map(|index| applied[index].clone());
-    let more = (!weakest.is_empty()).then(|| format!("… and {} more with fewer effects", weakest.len()));
+    let more = and_more("… ", weakest.len(), 0).map(|more| more + " with fewer effects");
     faults_within(from, to, &kept.collect::<Vec<_>>(), plan).into_iter().chain(more).collect()
 }
 

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::faults::target::{self, Target};
 use crate::rng::Delay;
+use crate::text::first_chars;
 use crate::time::{ParseQuantityError, Ppm, Span};
 
 /// Reads a table whose keys are declared in any of `params`.
@@ -356,10 +357,7 @@ fn one_target(raw: &Raw, own: &[&str]) -> Result<Target, Vec<ParamError>> {
 
 /// Shortens an absurdly long name for a message.
 fn brief(name: &str) -> String {
-    match name.char_indices().nth(60) {
-        Some((end, _)) => format!("{}…", &name[..end]),
-        None => name.to_owned(),
-    }
+    first_chars(name, 60)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::id::NodeId;
 use crate::sort::CompactSort;
 use crate::sorted::Set;
+use crate::text::{and_more, first_chars};
 
 /// Maximum number of differences shown for a group, and of elements in one difference.
 const MAX_SHOWN: usize = 5;
@@ -32,9 +33,9 @@ pub(super) fn describe(mut groups: Vec<Group>) -> String {
         if diff.lines.is_empty() {
             diff.texts(text, expected_text);
         }
-        let more = diff.lines.len().saturating_sub(MAX_SHOWN);
+        let more = and_more("… ", diff.lines.len(), MAX_SHOWN);
         lines.extend(diff.lines.into_iter().take(MAX_SHOWN));
-        lines.extend((more > 0).then(|| format!("… and {more} more between {} and {}", nodes[0], majority[0])));
+        lines.extend(more.map(|more| format!("{more} between {} and {}", nodes[0], majority[0])));
     }
     lines.join("\n")
 }
@@ -116,8 +117,6 @@ fn show(value: Option<&Value>) -> String {
     value.map_or("nothing".to_owned(), |value| cut(value.to_string().chars()))
 }
 
-fn cut(mut text: impl Iterator<Item = char>) -> String {
-    let mut shown: String = text.by_ref().take(MAX_LENGTH).collect();
-    shown.extend(text.next().map(|_| '…'));
-    shown
+fn cut(text: impl Iterator<Item = char>) -> String {
+    first_chars(&String::from_iter(text), MAX_LENGTH)
 }

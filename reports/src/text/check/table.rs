@@ -1,6 +1,7 @@
 //! The table of consistency levels, and the anomalies of transactions.
 
 use shaketable_sim::sort::CompactSort;
+use shaketable_sim::text::first_items;
 
 use super::{Extent, indented, omitted, paragraph};
 use crate::results::check::{Act, Anomaly, Clash, Exclusion, Finding, Findings, Judged, Violation};
@@ -126,12 +127,9 @@ pub(super) fn anomalies(findings: &Findings, extent: Extent, width: usize) -> St
         }
     }
     if !others.is_empty() {
-        let more = others.len().saturating_sub(MOST_LISTED);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        others.truncate(MOST_LISTED);
+        let others = first_items(&others, MOST_LISTED, ", ");
         let found = if decisive.is_some() { "also found" } else { "found" };
-        parts
-            .push(paragraph(&format!("{found}: {}{more}; `--report FILE` has the evidence", others.join(", ")), width));
+        parts.push(paragraph(&format!("{found}: {others}; `--report FILE` has the evidence"), width));
     }
     parts.join("\n")
 }

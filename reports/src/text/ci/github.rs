@@ -5,6 +5,7 @@
 //! therefore counts the others.
 
 use shaketable_sim::digest::digest_of;
+use shaketable_sim::text::and_more;
 
 use crate::Exit;
 use crate::results::checks::Checklist;
@@ -35,9 +36,7 @@ pub fn ci_github(ci: &Ci) -> String {
         let room = SHOWN - usize::from(level == "warning" && ci.left_out().is_some());
         let shown = if notes.len() > room { room - 1 } else { notes.len() };
         notes[..shown].iter().for_each(|note| text += &note.command());
-        if notes.len() > shown {
-            text += &format!("::{level} title=shaketable::… and {} more\n", notes.len() - shown);
-        }
+        text.extend(and_more("… ", notes.len(), shown).map(|more| format!("::{level} title=shaketable::{more}\n")));
     }
     if let Some(left) = ci.left_out() {
         text += &format!("::warning title=shaketable::{}\n", data(&left));

@@ -3,6 +3,8 @@
 //! A value begins with a byte that says its kind, and often its size. Values and the tags of
 //! structures can be put into caches, and are named by their numbers from then on.
 
+use shaketable_sim::text::hex;
+
 use crate::event::Mistake;
 use crate::memory::Meter;
 use crate::value::Value;
@@ -213,7 +215,7 @@ fn depth(value: &Value) -> usize {
 }
 
 fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().fold("0x".to_owned(), |text, byte| text + &format!("{byte:02x}"))
+    format!("0x{}", hex(bytes))
 }
 
 /// Decodes a string of Java: units of UTF-16, each in one to three bytes as in UTF-8.

@@ -23,6 +23,7 @@ use shaketable_sim::id::Endpoint;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::text::and_more;
 use shaketable_sim::time::Instant;
 
 use crate::registry::{AnyService, Line};
@@ -150,9 +151,9 @@ fn counts_by_epoch(lines: &[Traffic]) -> impl Iterator<Item = ((Endpoint, Endpoi
 /// Returns the lines in the order of their epochs, cut to a readable number.
 fn first_lines(mut lines: Vec<(u64, String)>) -> Vec<String> {
     lines.compact_sort();
-    let more = lines.len().saturating_sub(MAX_LINES);
+    let more = and_more("… ", lines.len(), MAX_LINES);
     let told = lines.into_iter().take(MAX_LINES).map(|(_, line)| line);
-    told.chain((more > 0).then(|| format!("… and {more} more of this kind"))).collect()
+    told.chain(more.map(|more| more + " of this kind")).collect()
 }
 
 #[cfg(test)]

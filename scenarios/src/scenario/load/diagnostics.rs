@@ -9,6 +9,7 @@ use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use shaketable_reports::{also_in_lines, counted};
 use shaketable_sim::param::ParamError;
 use shaketable_sim::sort::CompactSort;
+use shaketable_sim::text::first_chars;
 
 /// All mistakes in one scenario file, in the order of the file.
 #[derive(Debug)]
@@ -149,11 +150,7 @@ fn replace_c1_controls(text: &str) -> String {
 }
 
 fn truncate(text: &str) -> String {
-    let text = &replace_c1_controls(text);
-    match text.char_indices().nth(LONGEST_MESSAGE) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
+    first_chars(&replace_c1_controls(text), LONGEST_MESSAGE)
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use crate::check::invariant::Excess;
 use crate::id::{NodeId, OpId};
 use crate::run::{Verdict, Violation};
 use crate::sorted::Set;
+use crate::text::and_more;
 use crate::time::{Instant, Ppm, Span};
 use crate::world::Core;
 use crate::world::operations::Responses;
@@ -137,7 +138,7 @@ impl Core<'_> {
         let remedies = errors.iter().map(|error| error.remedy(model.drift, Ppm::ONE)).collect();
         // The fault model of programs is our assumption, not a statement of their authors.
         if self.hosting().is_some_and(|hosting| !hosting.relies_on_clock) {
-            let more = if errors.len() > 1 { format!(", and {} more", errors.len() - 1) } else { String::new() };
+            let more = and_more(", ", errors.len(), 1).unwrap_or_default();
             let why = self.with_node_names(&errors.first()?.describe()) + &more;
             return Some(Excuse { why, remedies, only_explains: true });
         }

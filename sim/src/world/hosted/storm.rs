@@ -17,6 +17,7 @@ use crate::rng::Delay;
 use crate::slab::Handle;
 use crate::sort::CompactSort;
 use crate::sorted::{Map, Set};
+use crate::text::and_more;
 use crate::time::{Instant, Span};
 use crate::world::Core;
 
@@ -113,9 +114,7 @@ impl Storm {
         ranked.compact_sort_by_key(|&(node, count)| (std::cmp::Reverse(count), node));
         let named: Set<NodeId> = ranked.iter().take(MAX_NAMED).map(|(node, _)| *node).collect();
         let mut names = named.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-        if ranked.len() > MAX_NAMED {
-            names += &format!(" and {} more", ranked.len() - MAX_NAMED);
-        }
+        names.extend(and_more(" ", ranked.len(), MAX_NAMED));
         Some(format!("the most frequent is `{kind}` ({}), sent by {names}", senders.values().sum::<u64>()))
     }
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shaketable_reports::counted;
 use shaketable_reports::traffic::live::names_credential;
 use shaketable_sim::sort::CompactSort;
+use shaketable_sim::text::{and_more, truncate};
 use shaketable_verdicts::races::{
     Changes, Control, MASK, Masks, Overlap, Race, Results, Row, State, Status, Variant, is_within,
 };
@@ -85,7 +86,7 @@ impl Story<'_> {
     fn shortened(&self, text: &str, length: usize) -> String {
         let mut text = text.to_owned();
         (self.mask)(&mut text);
-        if text.chars().count() <= length { text } else { text.chars().take(length - 1).chain(['…']).collect() }
+        truncate(&text, length)
     }
 
     fn value(&self, column: &str, value: &str, length: usize) -> String {
@@ -188,7 +189,7 @@ impl Story<'_> {
         let (tables, mut rows) = (self.tables(changes), Vec::from_iter(changes.rows()));
         rows.compact_sort_by_key(|(row, _)| tables.iter().position(|table| *table == row.table));
         let heading = "rows, compared with the closest serial order:".to_owned();
-        let rest = (rows.len() > MAX_ROWS).then(|| format!("  … and {} more", rows.len() - MAX_ROWS));
+        let rest = and_more("  … ", rows.len(), MAX_ROWS);
         [heading].into_iter().chain(rows.iter().take(MAX_ROWS).map(describe)).chain(rest).collect()
     }
 

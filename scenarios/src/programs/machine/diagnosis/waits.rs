@@ -7,6 +7,7 @@ use shaketable_guest::{BlockedCall, Job, TcpConnection, TcpState, WaitingProcess
 use shaketable_reports::counted;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sort::CompactSort;
+use shaketable_sim::text::and_more;
 use shaketable_sim::time::{Instant, Span};
 
 use super::End;
@@ -96,10 +97,9 @@ pub(super) fn describe(
         }
     }
     entries.compact_sort_by_key(|(rank, _)| *rank);
-    let omitted = entries.len().saturating_sub(MAX_PROCESSES);
+    let more = and_more("  … ", entries.len(), MAX_PROCESSES).map(|more| more + " processes");
     let heading = (!entries.is_empty()).then(|| "blocked calls:".to_owned());
     let shown = entries.into_iter().take(MAX_PROCESSES).flat_map(|(_, lines)| lines);
-    let more = (omitted > 0).then(|| format!("  … and {omitted} more processes"));
     heading.into_iter().chain(shown.map(|line| printable(&line))).chain(more).collect()
 }
 

@@ -7,15 +7,12 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
+use shaketable_sim::text::hex;
 
 use crate::programs::spec::paths::is_executable;
 
-fn hex(hash: Sha256) -> String {
-    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 pub(in crate::programs) fn text(text: &str) -> String {
-    hex(Sha256::new_with_prefix(text))
+    hex(&Sha256::digest(text))
 }
 
 /// Opens only regular files: a FIFO would block, and a device may never end.
@@ -30,7 +27,7 @@ pub(super) fn file(path: &Path) -> Option<String> {
     while let len @ 1.. = file.read(&mut buffer).ok()? {
         hash.update(&buffer[..len]);
     }
-    Some(hex(hash))
+    Some(hex(&hash.finalize()))
 }
 
 /// Returns a text that changes whenever a file does. It costs one call, unlike a hash.
@@ -68,7 +65,10 @@ pub(super) fn status(path: &Path, roots: [&Path; 2]) -> Option<String> {
 }
 
 pub(super) fn names(names: &BTreeSet<OsString>) -> String {
-    hex(names.iter().fold(Sha256::new(), |hash, name| hash.chain_update(name.as_encoded_bytes()).chain_update("/")))
+    hex(&names
+        .iter()
+        .fold(Sha256::new(), |hash, name| hash.chain_update(name.as_encoded_bytes()).chain_update("/"))
+        .finalize())
 }
 
 pub(super) fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
@@ -91,5 +91,5 @@ pub(super) fn tree(path: &Path, is_hidden: &dyn Fn(&Path) -> bool, identify: Ide
             hash.update(tree(&entry, is_hidden, identify));
         }
     }
-    hex(hash)
+    hex(&hash.finalize())
 }

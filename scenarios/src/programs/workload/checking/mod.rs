@@ -11,6 +11,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::final_reads_start;
 use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::text::first_chars;
 use shaketable_sim::time::{Instant, Span};
 
 /// Maximum number of characters that a story shows of a result.
@@ -86,14 +87,12 @@ pub(in crate::programs) fn end<S: Spec>(operation: &Operation<S>) -> Instant {
 
 fn describe<S: Spec>(operation: &Operation<S>) -> String {
     let Operation { id, op, node, invoked, outcome } = operation;
-    let (mut shown, returned) = match outcome {
+    let (shown, returned) = match outcome {
         Outcome::Ok { ret, returned } => (ret.to_string(), format!(" {}", returned.at)),
         Outcome::Failed => ("failed".to_owned(), String::new()),
         Outcome::Unknown => ("unknown".to_owned(), String::new()),
     };
-    if let Some((cut, _)) = shown.char_indices().nth(MAX_SHOWN) {
-        shown.replace_range(cut.., "…");
-    }
+    let shown = first_chars(&shown, MAX_SHOWN);
     format!("{id} {op} at {node} → {shown}   {} …{returned}", invoked.at)
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use shaketable_sim::id::NodeId;
+use shaketable_sim::text::first_chars;
 use shaketable_sim::time::{Instant, Span};
 
 use super::message::{Message, SETUP_CLIENT, renumbered, with_id};
@@ -194,10 +195,7 @@ impl Agent for Server {
 }
 
 fn quoted(line: &str) -> String {
-    match line.char_indices().nth(MAX_QUOTED) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None => line.to_owned(),
-    }
+    first_chars(line, MAX_QUOTED)
 }
 
 /// Returns the neighbors of each node, by name.
