@@ -153,9 +153,7 @@ fn to_count_milestones_changes_nothing_else() {
         let setup = Setup { inner: config, tamper: &Modest };
         let uncounted = world::run::<Tampered<Raft<Any>>>(&plan, &setup, &*workload, Seed(seed), None);
         assert_eq!(counted.digest, uncounted.digest, "seed {seed}");
-        // The simulator counts its extensions in the same table.
-        let mut own = uncounted.coverage.protocol_milestones().filter(|(name, _)| **name != "recovery-extensions");
-        assert!(own.all(|(_, &number)| number == 0));
+        assert!(uncounted.coverage.milestones.values().all(|&number| number == 0));
         reached += counted.coverage.milestones.values().sum::<u64>();
         between_effects += counted.coverage.crashes_between_effects;
     }

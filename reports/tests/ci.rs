@@ -122,7 +122,7 @@ fn good() -> Ci {
 }
 
 fn bad() -> Ci {
-    let notice = Notice { seeds: 2, first: 5, why: "more than 2,000,000 states".to_owned() };
+    let notice = Notice::new(2, 5, "more than 2,000,000 states");
     let split = SplitPoint::Event { event: 9, first: Some("{\"t\":1}".to_owned()), second: None }.into();
     let reproduce = "shaketable replay scenarios/raft/wavering.toml --seed 4".to_owned();
     let wavering = Nondeterminism { seeds: 1, first: 4, split, reproduce };

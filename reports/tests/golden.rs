@@ -123,7 +123,7 @@ fn nothing_tested() -> Tested {
 }
 
 fn no_operation() -> Tested {
-    let exceeded = Notice { seeds: 20, first: 0, why: "n1, n2 and n3 of 5 lost their disks".to_owned() };
+    let exceeded = Notice::new(20, 0, "n1, n2 and n3 of 5 lost their disks");
     let tested = tested("raft/doomed", 20);
     Tested {
         outcome: Outcome::AssumptionExceeded,
@@ -135,11 +135,7 @@ fn no_operation() -> Tested {
 
 fn inconclusive() -> Tested {
     let why = "the linearizability check visited 2,000,000 states".to_owned();
-    Tested {
-        outcome: Outcome::Inconclusive,
-        inconclusive: Some(Notice { seeds: 2, first: 31, why }),
-        ..tested("raft/crowded", 64)
-    }
+    Tested { outcome: Outcome::Inconclusive, inconclusive: Some(Notice::new(2, 31, why)), ..tested("raft/crowded", 64) }
 }
 
 fn nondeterministic() -> Tested {

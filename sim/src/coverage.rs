@@ -6,19 +6,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::NodeId;
+use crate::evidence::EvidenceCounts;
 use crate::node::Milestone;
+use crate::properties::PropertyCounts;
 use crate::sort::CompactSort;
-
-/// [`Coverage`] cannot get new fields, so its milestones also count the runs in which a node
-/// received no request: under this prefix and the name of the node.
-const NO_REQUESTS: &str = "no requests at ";
-
-/// The prefix of the milestones that hold the counts of [properties](crate::properties).
-pub(crate) const PROPERTY: &str = "property\t";
-
-/// The prefix of the milestones that count the evidence for a pass.
-const EVIDENCE: &str = "evidence\t";
+use crate::total::{Total, is_default};
 
 /// Counts of the injected faults of one kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -31,7 +23,7 @@ pub struct FaultCounts {
 }
 
 /// A planned fault that was never injected.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NeverStruck {
     /// Its place in the plan, from 1.
@@ -95,24 +87,12 @@ impl Coverage {
         }
     }
 
-    pub(crate) fn note_no_requests(&mut self, node: NodeId) {
-        self.milestones.insert(format!("{NO_REQUESTS}{node}").into(), 1);
-    }
-
-    /// Returns the nodes that received no request in some passing runs, with the number of runs.
-    #[doc(hidden)]
-    pub fn nodes_without_requests(&self) -> Vec<(NodeId, u64)> {
-        let entry = |(name, runs): (&Cow<'_, str>, &u64)| Some((name.strip_prefix(NO_REQUESTS)?.parse().ok()?, *runs));
-        let mut nodes: Vec<(NodeId, u64)> = self.milestones.iter().filter_map(entry).collect();
-        nodes.compact_sort();
-        nodes
-    }
-
-    /// Returns the milestones, without the other counts that are stored among them.
-    #[doc(hidden)]
-    pub fn protocol_milestones(&self) -> impl Iterator<Item = (&Cow<'static, str>, &u64)> {
-        let is_reserved = |name: &str| [NO_REQUESTS, PROPERTY, EVIDENCE].iter().any(|prefix| name.starts_with(prefix));
-        self.milestones.iter().filter(move |(name, _)| !is_reserved(name))
+    /// Returns the largest of its counts.
+    pub fn largest_count(&self) -> u64 {
+        let kinds = self.kinds.values().flat_map(|kind| [kind.struck, kind.acted]);
+        let properties = self.property_counts.values().map(Total::largest);
+        let named = self.named().into_iter().map(|(_, number)| number);
+        named.chain(kinds).chain(properties).fold(self.evidence.largest(), u64::max)
     }
 
     /// Returns the coverage of a run before its first event, for a protocol with these milestones.
@@ -124,12 +104,17 @@ impl Coverage {
 }
 
 macro_rules! coverage {
-    ($($(#[doc = $doc:literal])* $field:ident = $name:literal,)*) => {
+    (
+        always { $($(#[doc = $doc:literal])* $field:ident = $name:literal,)* }
+        if_counted { $($(#[doc = $rare_doc:literal])* $rare:ident = $rare_name:literal,)* }
+    ) => {
         /// Counts of everything that a run exercised. The names are those of `[expect] reach`.
         #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
         #[serde(deny_unknown_fields)]
         pub struct Coverage {
             $($(#[doc = $doc])* #[serde(rename = $name)] pub $field: u64,)*
+            $($(#[doc = $rare_doc])* #[serde(rename = $rare_name, default, skip_serializing_if = "Option::is_none")]
+            pub $rare: Option<u64>,)*
             /// How often nodes have reached each [milestone](Milestone) of their protocol, by its
             /// name.
             pub milestones: BTreeMap<Cow<'static, str>, u64>,
@@ -138,6 +123,14 @@ macro_rules! coverage {
             /// The planned faults that were not injected in any of the runs.
             #[serde(rename = "never-struck", default, skip_serializing_if = "Vec::is_empty")]
             pub never_struck: Vec<NeverStruck>,
+            /// What the runs have tested, and what they have left out.
+            pub evidence: EvidenceCounts,
+            /// The properties that programs have reported, by name.
+            #[serde(rename = "properties", default, skip_serializing_if = "BTreeMap::is_empty")]
+            pub property_counts: BTreeMap<String, PropertyCounts>,
+            /// Whether these runs had more properties than a sum keeps.
+            #[serde(rename = "omits-properties", default, skip_serializing_if = "is_default")]
+            pub omits_properties: bool,
         }
 
         impl Coverage {
@@ -145,10 +138,15 @@ macro_rules! coverage {
             /// are printed, and are the doc comments of the fields.
             pub const NAMES: &'static [(&'static str, &'static str)] = &[$(($name, concat!($($doc),*)),)*];
 
-            /// Returns every number with its name: those of every protocol, then the milestones.
+            /// Returns every number with its name: those of every run, then the others by name.
             pub fn named(&self) -> Vec<(&str, u64)> {
-                let milestones = self.protocol_milestones().map(|(name, &number)| (name.as_ref(), number));
-                [$(($name, self.$field),)*].into_iter().chain(milestones).collect()
+                let milestones = self.milestones.iter().map(|(name, &number)| (name.as_ref(), number));
+                let mut all = Vec::from_iter([$(($name, self.$field),)*].into_iter().chain(milestones));
+                $(all.extend(self.$rare.map(|number| ($rare_name, number)));)*
+                if all.len() > Self::NAMES.len() + self.milestones.len() {
+                    all[Self::NAMES.len()..].compact_sort();
+                }
+                all
             }
 
             /// Adds the numbers of another run.
@@ -158,7 +156,9 @@ macro_rules! coverage {
                 for (name, number) in &other.milestones {
                     *self.milestones.entry(name.clone()).or_default() += number;
                 }
-                self.limit_properties();
+                $(other.$rare.into_iter().for_each(|number| *self.$rare.get_or_insert(0) += number);)*
+                self.evidence.add(&other.evidence);
+                self.add_properties(other);
                 for (kind, &FaultCounts { struck, acted }) in &other.kinds {
                     let sum = self.kinds.entry(kind.clone()).or_default();
                     (sum.struck, sum.acted) = (sum.struck + struck, sum.acted + acted);
@@ -169,90 +169,102 @@ macro_rules! coverage {
 }
 
 coverage! {
-    /// Operations that received a response.
-    completed_ops = "completed-ops",
-    /// Operations that were rejected on every attempt, and so had no effect.
-    failed_ops = "failed-ops",
-    /// Operations with an unknown outcome.
-    unknown_ops = "unknown-ops",
-    /// Retries of operations.
-    retries = "retries",
-    /// Times a client was redirected to another node.
-    redirects = "redirects",
-    /// Completed operations that were invoked after the heal.
-    ops_after_heal = "ops-after-heal",
-    /// Times a node became leader.
-    leader_changes = "leader-changes",
-    /// Times a node became leader while another node still considered itself leader.
-    rival_leaders = "rival-leaders",
-    /// Times a node became a candidate.
-    elections = "elections",
-    /// The highest number of committed entries known to any node.
-    commits = "commits",
-    /// The highest number of committed membership changes known to any node.
-    reconfigurations = "reconfigurations",
-    /// The highest epoch that any node reached.
-    epochs = "epochs",
-    /// Processes that crashed or stopped.
-    crashes = "crashes",
-    /// Processes that crashed between two effects of one handler.
-    crashes_between_effects = "crashes-between-effects",
-    /// Process restarts.
-    restarts = "restarts",
-    /// Restarts after which a node knew of fewer committed entries than before.
-    commits_forgotten = "commits-forgotten",
-    /// Unsynced records lost in crashes.
-    records_lost = "records-lost",
-    /// Records torn by crashes.
-    records_torn = "records-torn",
-    /// Durable records that were corrupted.
-    records_rotted = "records-rotted",
-    /// Disks that were erased.
-    disks_wiped = "disks-wiped",
-    /// Syncs that completed.
-    syncs = "syncs",
-    /// Syncs that failed.
-    syncs_failed = "syncs-failed",
-    /// Syncs that took longer because of a fault.
-    syncs_slowed = "syncs-slowed",
-    /// Writes that failed because the disk was full.
-    writes_refused = "writes-refused",
-    /// Messages sent between nodes or between clients and nodes.
-    sent = "messages-sent",
-    /// Messages delivered.
-    delivered = "messages-delivered",
-    /// Messages lost at random.
-    lost = "messages-lost",
-    /// Messages dropped because their link was cut when they were sent.
-    cut_on_sending = "messages-cut-on-sending",
-    /// Messages dropped because their link was cut when they arrived.
-    cut_on_arrival = "messages-cut-on-arrival",
-    /// Messages dropped because the node was down when they arrived.
-    dropped_down = "messages-dropped-node-down",
-    /// Messages that were delivered twice.
-    duplicated = "messages-duplicated",
-    /// Messages that were delayed so that others could overtake them.
-    reordered = "messages-reordered",
-    /// Messages delayed by a slow link.
-    slowed = "messages-slowed",
-    /// Messages delayed by a `hold` fault.
-    held = "messages-held",
-    /// Events that waited because their node was paused.
-    paused_events = "events-paused",
-    /// Clock jumps.
-    clock_jumps = "clock-jumps",
-    /// Clocks whose rate was changed.
-    clock_drifts = "clock-drifts",
-    /// Commands sent to nodes.
-    commands = "commands",
-    /// Faults injected.
-    faults = "faults",
-    /// Effective faults: those that affected a message, sync, process, record or clock.
-    faults_acted = "faults-acted",
-    /// Timers that fired.
-    timers = "timers",
-    /// Total number of events.
-    events = "events",
+    always {
+        /// Operations that received a response.
+        completed_ops = "completed-ops",
+        /// Operations that were rejected on every attempt, and so had no effect.
+        failed_ops = "failed-ops",
+        /// Operations with an unknown outcome.
+        unknown_ops = "unknown-ops",
+        /// Retries of operations.
+        retries = "retries",
+        /// Times a client was redirected to another node.
+        redirects = "redirects",
+        /// Completed operations that were invoked after the heal.
+        ops_after_heal = "ops-after-heal",
+        /// Times a node became leader.
+        leader_changes = "leader-changes",
+        /// Times a node became leader while another node still considered itself leader.
+        rival_leaders = "rival-leaders",
+        /// Times a node became a candidate.
+        elections = "elections",
+        /// The highest number of committed entries known to any node.
+        commits = "commits",
+        /// The highest number of committed membership changes known to any node.
+        reconfigurations = "reconfigurations",
+        /// The highest epoch that any node reached.
+        epochs = "epochs",
+        /// Processes that crashed or stopped.
+        crashes = "crashes",
+        /// Processes that crashed between two effects of one handler.
+        crashes_between_effects = "crashes-between-effects",
+        /// Process restarts.
+        restarts = "restarts",
+        /// Restarts after which a node knew of fewer committed entries than before.
+        commits_forgotten = "commits-forgotten",
+        /// Unsynced records lost in crashes.
+        records_lost = "records-lost",
+        /// Records torn by crashes.
+        records_torn = "records-torn",
+        /// Durable records that were corrupted.
+        records_rotted = "records-rotted",
+        /// Disks that were erased.
+        disks_wiped = "disks-wiped",
+        /// Syncs that completed.
+        syncs = "syncs",
+        /// Syncs that failed.
+        syncs_failed = "syncs-failed",
+        /// Syncs that took longer because of a fault.
+        syncs_slowed = "syncs-slowed",
+        /// Writes that failed because the disk was full.
+        writes_refused = "writes-refused",
+        /// Messages sent between nodes or between clients and nodes.
+        sent = "messages-sent",
+        /// Messages delivered.
+        delivered = "messages-delivered",
+        /// Messages lost at random.
+        lost = "messages-lost",
+        /// Messages dropped because their link was cut when they were sent.
+        cut_on_sending = "messages-cut-on-sending",
+        /// Messages dropped because their link was cut when they arrived.
+        cut_on_arrival = "messages-cut-on-arrival",
+        /// Messages dropped because the node was down when they arrived.
+        dropped_down = "messages-dropped-node-down",
+        /// Messages that were delivered twice.
+        duplicated = "messages-duplicated",
+        /// Messages that were delayed so that others could overtake them.
+        reordered = "messages-reordered",
+        /// Messages delayed by a slow link.
+        slowed = "messages-slowed",
+        /// Messages delayed by a `hold` fault.
+        held = "messages-held",
+        /// Events that waited because their node was paused.
+        paused_events = "events-paused",
+        /// Clock jumps.
+        clock_jumps = "clock-jumps",
+        /// Clocks whose rate was changed.
+        clock_drifts = "clock-drifts",
+        /// Commands sent to nodes.
+        commands = "commands",
+        /// Faults injected.
+        faults = "faults",
+        /// Effective faults: those that affected a message, sync, process, record or clock.
+        faults_acted = "faults-acted",
+        /// Timers that fired.
+        timers = "timers",
+        /// Total number of events.
+        events = "events",
+    }
+    if_counted {
+        /// Threads of programs that a `preempt` fault has stalled.
+        preemptions = "preemptions",
+        /// Times a run has continued past its end, for a recovery.
+        recovery_extensions = "recovery-extensions",
+        /// Passing runs of programs without clients or test commands, which need no operation.
+        runs_without_workload = "runs-without-workload",
+        /// Runs whose test commands ended before the first fault, and rested until the heal.
+        tests_before_faults = "tests-ended-before-faults",
+    }
 }
 
 #[cfg(test)]
@@ -286,6 +298,15 @@ mod tests {
         let kinds = [("crash", FaultCounts { struck: 7, acted: 6 }), ("pause", FaultCounts { struck: 1, acted: 0 })];
         assert_eq!((sum.syncs, sum.milestones["snapshots-taken"]), (6, 9));
         assert_eq!(sum.kinds, BTreeMap::from(kinds.map(|(kind, struck)| (Cow::Borrowed(kind), struck))));
+    }
+
+    #[test]
+    fn a_rare_counter_is_named_among_the_milestones_once_it_is_counted() {
+        let milestones = BTreeMap::from([(Cow::Borrowed("leader"), 3), (Cow::Borrowed("ready"), 1)]);
+        let mut sum = Coverage { milestones, ..Coverage::default() };
+        assert_eq!(sum.named()[Coverage::NAMES.len()..], [("leader", 3), ("ready", 1)]);
+        sum.add(&Coverage { preemptions: Some(0), ..Coverage::default() });
+        assert_eq!(sum.named()[Coverage::NAMES.len()..], [("leader", 3), ("preemptions", 0), ("ready", 1)]);
     }
 
     #[test]

@@ -39,14 +39,6 @@ pub trait HostedWorkload<S: Spec> {
     }
 }
 
-/// The counter of passing runs that have neither clients nor test commands. They have tested their
-/// programs although no operation has completed.
-pub const RUNS_WITHOUT_WORKLOAD: &str = "runs-without-workload";
-
-/// The counter of runs whose test commands ended before the first fault, and did not run again
-/// until the heal.
-pub const TESTS_BEFORE_FAULTS: &str = "tests-ended-before-faults";
-
 /// Starts operations that are test commands, and decides when the run ends.
 ///
 /// Each client is a slot for one command at a time. A command can run on any machine, and has no

@@ -35,10 +35,11 @@ mod growth;
 mod hosted_workload;
 mod network;
 mod queue;
-mod run_counts;
+mod remark;
 mod size;
 mod slab;
 mod timers;
+mod total;
 
 mod availability;
 mod coverage;

@@ -72,7 +72,7 @@ pub struct Diagnosis {
     /// After a pass: the machines on which a buffer may still hold assertions.
     pub unflushed: Vec<NodeId>,
     /// After a pass: the observations of programs at the end of the run.
-    pub remarks: Vec<crate::evidence::Remark>,
+    pub remarks: Vec<crate::remark::Remark>,
     /// After a pass: the requests and the test results of programs, in a type of their runtime.
     pub requests: Option<Arc<dyn Any + Send + Sync>>,
 }
@@ -122,7 +122,8 @@ pub struct Sighting {
 }
 
 /// The reason for which a run was aborted. It displays as the first words of the verdict's message.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Abort {
     /// A program needs an unsupported feature, or its scenario is misconfigured.
     CannotSimulate,

@@ -46,7 +46,7 @@ fn milestones(all: &[(&str, &Coverage)]) -> Vec<Part> {
     let mut times: Map<(&str, &Cow<'static, str>), (u64, u64)> = Map::new();
     for (protocol, coverage) in all {
         let protocol = protocol.split('/').next().unwrap_or(protocol);
-        for (state, &reached) in coverage.protocol_milestones() {
+        for (state, &reached) in &coverage.milestones {
             let (sum, scenarios) = times.get_or_default((protocol, state));
             *sum += reached;
             *scenarios += u64::from(reached > 0);

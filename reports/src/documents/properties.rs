@@ -28,7 +28,7 @@ pub(super) fn section(scenarios: &[(String, &Coverage)]) -> Option<Section> {
         if !table.rows.is_empty() {
             parts.extend((scenarios.len() > 1).then(|| Part::Text(caption.clone())));
             parts.push(Part::Table(table));
-            parts.extend(coverage.omits_properties().then(|| Part::Text(TRUNCATED.to_owned())));
+            parts.extend(coverage.omits_properties.then(|| Part::Text(TRUNCATED.to_owned())));
         }
     }
     Section::of("Properties", parts)

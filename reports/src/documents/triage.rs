@@ -94,7 +94,7 @@ fn properties(triage: &Triage) -> Option<Section> {
         table.rows.extend(rows.into_iter().map(|(_, cells)| cells));
         parts.push(Part::Table(table.without_empty_columns()));
         for TriagedScenario { coverage, .. } in scenarios {
-            parts.extend(coverage.omits_properties().then(|| Part::Text(TRUNCATED.to_owned())));
+            parts.extend(coverage.omits_properties.then(|| Part::Text(TRUNCATED.to_owned())));
         }
     }
     Section::of("Properties", parts)

@@ -6,9 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 use shaketable_sim::plan::safeguards::{BOUNDS, SHARE};
-use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::protocol::internal::Outage;
-use shaketable_sim::protocol::internal::RunsBy;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sorted::Map;
 
@@ -76,7 +74,7 @@ pub struct Verdicts<'a> {
 impl Verdicts<'_> {
     /// Returns `false` if no client of any passing run has observed a recovery within the bound.
     pub fn show_recovery(coverage: &Coverage) -> bool {
-        !EvidenceCounter::RecoveryUnobserved.is_in_all_runs(coverage)
+        !coverage.evidence.is_all_runs(coverage.evidence.recovery_unobserved)
     }
 }
 
@@ -93,7 +91,7 @@ impl<'a> From<&'a Tested> for Verdicts<'a> {
             violations: own().map(|found| found.signature.as_str()).collect(),
             excused: tested.exceeded.is_some(),
             broken: tested.excused_violations(),
-            undecided: RunsBy::UndecidedProperty.get(&tested.coverage),
+            undecided: tested.coverage.evidence.undecided.by_name(),
             served: tested.coverage.completed_ops > 0,
             recovered: Verdicts::show_recovery(&tested.coverage),
         }

@@ -1,7 +1,7 @@
 //! The result of `hunt`.
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{RUNS_WITHOUT_WORKLOAD, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
@@ -188,9 +188,7 @@ impl Hunted {
     /// unfinished. A hunt that could not have found anything has tested nothing.
     pub fn exit(&self) -> Exit {
         let is_valid = |scenario: &HuntedScenario| {
-            scenario.completed > 0
-                || scenario.finding > 0
-                || scenario.coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD)
+            scenario.completed > 0 || scenario.finding > 0 || scenario.coverage.runs_without_workload.is_some()
         };
         // A protocol without planted bugs has no canary to find.
         let misses_canary = self.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0);

@@ -110,7 +110,7 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
         "never-struck": tested.coverage.never_struck,
     });
     tested.add_seed_counts(&mut json);
-    let unused = tested.coverage.nodes_without_requests();
+    let unused = Vec::from_iter(tested.coverage.evidence.without_requests.iter());
     if !unused.is_empty() {
         let node = |(node, seeds)| value!({ "node": node, "seeds": seeds });
         json["nodes-without-requests"] = unused.into_iter().map(node).collect();

@@ -26,7 +26,7 @@ impl PropertyResult {
         use PropertyKind::*;
         let Some(kind) = property.kind else { return Self::NotChecked("disabled in [check], and never reported") };
         match (kind, property.satisfied > 0) {
-            _ if property.is_disabled => Self::NotChecked("disabled in [check]"),
+            _ if property.disabled => Self::NotChecked("disabled in [check]"),
             _ if property.violated > 0 => Self::Violated,
             (Sometimes | OptionalSometimes | Reachable | Command | OptionalCommand, true) => Self::Held,
             // A run that ended early might still have violated or satisfied it.
@@ -75,7 +75,7 @@ pub(crate) fn kind_name(property: &PropertySummary<'_>) -> Option<&'static str> 
 
 /// Returns whether a pass is weaker if this property has no result.
 pub(crate) fn is_evidence(property: &PropertySummary<'_>) -> bool {
-    !property.is_disabled && property.kind != Some(PropertyKind::OptionalSometimes)
+    !property.disabled && property.kind != Some(PropertyKind::OptionalSometimes)
 }
 
 /// Returns whether a coverage goal names a property that was missed.
@@ -108,7 +108,7 @@ pub fn add_properties_json(object: &mut Value, coverage: &Coverage) {
             absent => *absent = json!([row]),
         }
     }
-    if coverage.omits_properties() {
+    if coverage.omits_properties {
         object["checks-truncated"] = true.into();
     }
 }

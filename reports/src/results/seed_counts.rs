@@ -2,7 +2,6 @@
 
 use serde_json::{Map, Value};
 use shaketable_sim::plan::safeguards::SHARE;
-use shaketable_sim::protocol::internal::{EvidenceCounter, RunsBy};
 
 use super::summary::{Notice, Side, Tested};
 
@@ -42,7 +41,7 @@ impl Tested {
         let others = [
             (SeedOutcome::Violated, self.violating_seeds()),
             (SeedOutcome::AssumptionExceeded, seeds(&self.exceeded)),
-            (SeedOutcome::NothingTested, EvidenceCounter::NothingTested.get(&self.coverage)),
+            (SeedOutcome::NothingTested, self.coverage.evidence.nothing_tested),
             (SeedOutcome::Inconclusive, seeds(&self.inconclusive)),
             (SeedOutcome::Nondeterministic, self.wavering.as_ref().map_or(0, |wavering| wavering.seeds)),
         ];
@@ -64,7 +63,7 @@ impl Tested {
     /// Returns the signatures that the seeds with an exceeded assumption have broken, each with its
     /// number of seeds.
     pub(crate) fn excused_violations(&self) -> Vec<(&str, u64)> {
-        RunsBy::BrokenProperty.get(&self.coverage)
+        self.coverage.evidence.broken.by_name()
     }
 
     /// Adds the counts to the JSON object of the scenario.

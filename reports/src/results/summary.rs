@@ -163,32 +163,32 @@ pub struct Notice {
     pub first: u64,
     /// The reason, for that seed.
     pub why: String,
+    /// Why that run was aborted, if it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub abort: Option<Abort>,
+    /// The command that reproduces that run, if it has exceeded a limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reproduce: Option<String>,
 }
 
-/// Separates a reason from the command that reproduces the run.
-const REPRODUCE: &str = "\nreproduce: ";
-
 impl Notice {
-    /// Returns the [`why`](Notice::why) of a run that this command reproduces.
-    pub fn with_command(reason: &str, command: &str) -> String {
-        format!("{reason}{REPRODUCE}{command}")
+    /// Creates the notice of runs that were not aborted.
+    pub fn new(seeds: u64, first: u64, why: impl Into<String>) -> Notice {
+        Notice { seeds, first, why: why.into(), abort: None, reproduce: None }
     }
 
-    /// Returns why the first run was aborted, if it was.
-    pub fn abort(&self) -> Option<Abort> {
-        Abort::from_released(&self.why)
-    }
-
-    /// Returns the reason, and the command that reproduces the first run, if there is one.
-    pub fn reason_and_command(&self) -> (&str, Option<&str>) {
-        self.why.split_once(REPRODUCE).map_or((&self.why, None), |(reason, command)| (reason, Some(command)))
+    /// Adds these runs to a notice of earlier ones, if there is one.
+    pub fn add_to(self, earlier: &mut Option<Notice>) {
+        match earlier {
+            Some(earlier) => earlier.seeds += self.seeds,
+            None => *earlier = Some(self),
+        }
     }
 
     /// Returns the JSON object, with the number of runs under the key `count`.
     pub(crate) fn json(&self, count: &str) -> serde_json::Value {
-        let (why, command) = self.reason_and_command();
-        let mut object = serde_json::json!({ count: self.seeds, "first": self.first, "why": why });
-        command.into_iter().for_each(|command| object["reproduce"] = command.into());
+        let mut object = serde_json::json!({ count: self.seeds, "first": self.first, "why": self.why });
+        self.reproduce.iter().for_each(|command| object["reproduce"] = command.as_str().into());
         object
     }
 }

@@ -195,7 +195,7 @@ fn never_struck(scenario: &Tested, style: Style) -> Option<Block> {
 
 /// The block for nodes that a passing scenario did not test through their clients.
 fn without_requests(scenario: &Tested, style: Style) -> Option<Block> {
-    let nodes = scenario.coverage.nodes_without_requests();
+    let nodes = Vec::from_iter(scenario.coverage.evidence.without_requests.iter());
     if nodes.is_empty() || !matches!(scenario.outcome, Outcome::Passed | Outcome::Missed) {
         return None;
     }
@@ -222,13 +222,12 @@ fn doubt(scenario: &Tested, title: &str, notice: &Notice, style: Style) -> Block
     let others =
         if notice.seeds == 1 { String::new() } else { format!(", first of {}", counted(notice.seeds, "seed")) };
     block.line("seed", &format!("{}{others}", notice.first));
-    let (why, _) = notice.reason_and_command();
-    block.lines("reason", &why.lines().map(str::to_owned).collect::<Vec<_>>());
+    block.lines("reason", &notice.why.lines().map(str::to_owned).collect::<Vec<_>>());
     block
 }
 
 fn exceeded(scenario: &Tested, notice: &Notice, style: Style) -> Block {
-    let shown = scenario.excess.as_ref().map(|run| Notice { first: run.seed, why: run.why.clone(), ..*notice });
+    let shown = scenario.excess.as_ref().map(|run| Notice::new(notice.seeds, run.seed, &run.why));
     let title = "assumption exceeded: a fault is outside the protocol's fault model";
     let mut block = doubt(scenario, title, shown.as_ref().unwrap_or(notice), style);
     let broke = |(signature, seeds): (&str, u64)| {
@@ -250,11 +249,11 @@ fn undecided(scenario: &Tested, share: &UndecidedShare, style: Style) -> Block {
 }
 
 fn inconclusive(scenario: &Tested, notice: &Notice, style: Style) -> Block {
-    let (mut block, (_, reproduce)) = (doubt(scenario, "inconclusive", notice, style), notice.reason_and_command());
-    if notice.abort() == Some(Abort::CannotSimulate) {
+    let mut block = doubt(scenario, "inconclusive", notice, style);
+    if notice.abort == Some(Abort::CannotSimulate) {
         let trace = command(&format!("trace FILE --seed {} --full", notice.first));
         block.line("log", &format!("`{trace}` shows the programs' logs"));
-    } else if let Some(command) = reproduce {
+    } else if let Some(command) = &notice.reproduce {
         block.reproduce(command);
     } else if notice.seeds * 10 > scenario.seeds.asked {
         let shares = format!("{} of {}", grouped(notice.seeds), counted(scenario.seeds.asked, "seed"));

@@ -7,7 +7,6 @@
 pub(crate) mod closing;
 pub(crate) mod finding;
 
-use shaketable_sim::protocol::internal::RunsBy;
 use shaketable_sim::protocol::internal::TO_REVIEW;
 
 use super::cells::labelled;
@@ -74,16 +73,15 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
         let mut block = Block::new(style);
         block.title(Tint::Doubtful, title, &scenario.name);
         block.line("seeds", &format!("{}, the first is {}", grouped(notice.seeds), notice.first));
-        let (why, reproduce) = notice.reason_and_command();
-        block.lines("reason", &why.lines().map(str::to_owned).collect::<Vec<_>>());
-        reproduce.into_iter().for_each(|command| block.reproduce(command));
+        block.lines("reason", &notice.why.lines().map(str::to_owned).collect::<Vec<_>>());
+        notice.reproduce.iter().for_each(|command| block.reproduce(command));
         block
     };
     let exceeded = scenario.exceeded.as_ref().map(|why| {
-        let shown = scenario.excess.as_ref().map(|run| Notice { first: run.seed, why: run.why.clone(), ..*why });
+        let shown = scenario.excess.as_ref().map(|run| Notice::new(why.seeds, run.seed, &run.why));
         let mut block = notice("assumption exceeded", shown.as_ref().unwrap_or(why));
         let broke = |(signature, runs)| format!("{} in {}", visible(signature), counted(runs, "run"));
-        block.lines("broke", &Vec::from_iter(RunsBy::BrokenProperty.get(&scenario.coverage).into_iter().map(broke)));
+        block.lines("broke", &Vec::from_iter(scenario.coverage.evidence.broken.by_name().into_iter().map(broke)));
         block.line("help", super::failure::BEYOND_ASSUMPTIONS);
         scenario.excess.iter().for_each(|run| block.reproduce(&run.reproduce));
         block

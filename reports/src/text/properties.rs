@@ -57,6 +57,6 @@ fn table(scenario: Option<&str>, coverage: &Coverage, style: Style) -> Option<St
         }
         lines.push(cells.join("  "));
     }
-    lines.extend(coverage.omits_properties().then(|| style.paint(Tint::Doubtful, TRUNCATED)));
+    lines.extend(coverage.omits_properties.then(|| style.paint(Tint::Doubtful, TRUNCATED)));
     Some(lines.join("\n") + "\n")
 }

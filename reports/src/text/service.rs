@@ -1,6 +1,6 @@
 //! The table of the service that clients received, with one row for each configuration.
 
-use shaketable_sim::protocol::internal::{Unit, skipped_faults};
+use shaketable_sim::protocol::internal::Unit;
 use shaketable_sim::sort::CompactSort;
 
 use super::cells::{faint, labelled, plain, result_lines, total_width, with_result};
@@ -158,7 +158,7 @@ pub(crate) fn notes(tested: &Tested, configuration: &Configuration) -> Vec<Strin
         notes.push("the figures include runs with violations, which may end early".to_owned());
     }
     let (some, all) = (grouped(figures.runs()), grouped(tested.seeds.ran));
-    match (figures.runs(), skipped_faults(&tested.coverage).is_empty()) {
+    match (figures.runs(), tested.coverage.evidence.skipped_faults.is_empty()) {
         (0, false) => notes.push("there are no figures, because no seed had all the stated faults".to_owned()),
         (0, true) => {}
         (runs, _) if runs == tested.seeds.ran => {}

@@ -1,6 +1,5 @@
 //! The result of a sweep for a terminal: one line for each scenario, their coverage and failures.
 
-use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::run::{Coverage, FaultCounts};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
@@ -124,7 +123,7 @@ pub(crate) fn uncounted<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> 
     for tested in scenarios {
         let is_hidden = tested.outcome != Outcome::AssumptionExceeded;
         exceeded += tested.exceeded.as_ref().filter(|_| is_hidden).map_or(0, |notice| notice.seeds);
-        untested += if tested.outcome.is_good() { EvidenceCounter::NothingTested.get(&tested.coverage) } else { 0 };
+        untested += if tested.outcome.is_good() { tested.coverage.evidence.nothing_tested } else { 0 };
     }
     let parts = [("assumption exceeded", exceeded), ("nothing tested", untested)].into_iter();
     parts

@@ -156,7 +156,7 @@ impl Variations<'_> {
 fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
     let assertions = run.coverage.properties();
     let mut assertions = assertions.iter().filter(|row| matches!(split_property(row.name), Some(("assertion", _))));
-    let has_assertions = assertions.clone().any(|row| !row.is_disabled);
+    let has_assertions = assertions.clone().any(|row| !row.disabled);
     if has_assertions && !assertions.any(|row| PropertyResult::of(row) == PropertyResult::Held) {
         return false;
     }

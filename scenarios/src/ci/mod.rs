@@ -199,7 +199,7 @@ fn has_run_away(scenario: &Scenario, examined: &[Examined]) -> bool {
     let name = scenario.path.display().to_string();
     examined.iter().map(|examined| &examined.tested).filter(|tested| tested.name == name).any(|tested| {
         tested.violations.iter().any(|found| found.signature.starts_with(RUNAWAY))
-            || tested.inconclusive.as_ref().is_some_and(|notice| notice.abort() == Some(Abort::OutOfMemory))
+            || tested.inconclusive.as_ref().is_some_and(|notice| notice.abort == Some(Abort::OutOfMemory))
     })
 }
 

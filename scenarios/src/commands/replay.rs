@@ -15,7 +15,7 @@ use shaketable_reports::{
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass, RunsBy};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_verdicts::result;
@@ -26,7 +26,6 @@ use crate::cases::replay::{Comparison, compare};
 use crate::cli::number::number_in;
 use crate::cli::{Look, OutputFormat, Which};
 use crate::debug::breakpoint::break_at;
-use crate::execution::host_limits;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::input::selection::{ComposeOptions, Selection};
@@ -170,7 +169,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let report = |style| logged_panics(&run, style) + &replayed(&result, untested.as_ref(), &summary, args.full, style);
     let mut exit = untested.as_ref().map_or(result.exit(), |tested| tested.outcome.exit());
     if let Some(digest) = traced_digest.filter(|digest| *digest != format!("{:016x}", run.digest))
-        && !host_limits::were_reached(&run.coverage)
+        && !run.coverage.evidence.host_limit
     {
         tell(&format!(
             "error: this is not the run of the trace, whose digest is {}\n  help: the scenario or the code has changed; `{}` shows the recorded run\n",
@@ -207,7 +206,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         json["outcome"] = seed_outcome(&result, untested.is_some()).into();
         json["never-struck"] =
             json!(passed.iter().chain(&untested).flat_map(|it| &it.coverage.never_struck).collect::<Vec<_>>());
-        RunsBy::BrokenProperty.get(&run.coverage).iter().for_each(|(signature, _)| json["broke"] = (*signature).into());
+        run.coverage.evidence.broken.by_name().iter().for_each(|(signature, _)| json["broke"] = (*signature).into());
         if let Some(tested) = &untested {
             Evidence(&tested.coverage).add_json(&mut json);
         }

@@ -3,7 +3,6 @@
 
 use serde::{Deserialize, Serialize};
 use shaketable_sim::history::Outcome;
-use shaketable_sim::protocol::internal::EvidenceCounter as Counter;
 use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::spec::Spec;
 
@@ -25,12 +24,12 @@ pub(super) fn record(scenario: &Scenario, run: &mut Run<AnyService>) {
         Driver::Commands(_) | Driver::Programs => scenario.runtime.completion(run),
     };
     let coverage = &mut run.coverage;
-    Counter::Passed.count_if(true, coverage);
-    Counter::FaultActed.count_if(coverage.faults_acted > 0, coverage);
-    Counter::HasWorkload.count_if(workload.is_some(), coverage);
-    Counter::WorkloadCompleted.count_if(workload == Some(true), coverage);
-    Counter::HasFinalChecks.count_if(final_checks.is_some(), coverage);
-    Counter::FinalChecksCompleted.count_if(final_checks == Some(true), coverage);
+    coverage.evidence.passed += 1;
+    coverage.evidence.fault_acted += u64::from(coverage.faults_acted > 0);
+    coverage.evidence.has_workload += u64::from(workload.is_some());
+    coverage.evidence.workload_completed += u64::from(workload == Some(true));
+    coverage.evidence.has_final_checks += u64::from(final_checks.is_some());
+    coverage.evidence.final_checks_completed += u64::from(final_checks == Some(true));
 }
 
 /// Returns whether both reads and writes have succeeded, as far as the workload has them. Either
@@ -40,36 +39,18 @@ fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
         let mut all = run.history.iter().filter(|one| AnyService::is_read(&one.op) == is_read).peekable();
         all.peek().is_none() || all.any(|one| matches!(one.outcome, Outcome::Ok { .. }))
     };
-    Counter::SequenceCompleted.get(&run.coverage) > 0
+    run.coverage.evidence.sequence_completed > 0
         || (run.coverage.completed_ops > 0 && (scenario.script.is_some() || (succeeds(true) && succeeds(false))))
 }
 
 /// The evidence that a scenario needs for a pass, with any number of seeds.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", from = "StoredRequirements")]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) struct Requirements {
     /// Whether the scenario states or generates faults, so that one must have an effect.
     fault: bool,
     /// Whether each stated fault must be injected.
     every_fault: bool,
-}
-
-/// Older shards name the stated faults that they require in further fields.
-#[derive(Deserialize)]
-#[serde(rename_all = "kebab-case")]
-struct StoredRequirements {
-    fault: bool,
-    every_fault: bool,
-    #[serde(default)]
-    no_veto: bool,
-    #[serde(default)]
-    timed: Vec<usize>,
-}
-
-impl From<StoredRequirements> for Requirements {
-    fn from(StoredRequirements { fault, every_fault, no_veto, timed }: StoredRequirements) -> Requirements {
-        Requirements { fault, every_fault: every_fault || no_veto || !timed.is_empty() }
-    }
 }
 
 impl Requirements {
@@ -92,8 +73,8 @@ impl Requirements {
 
     /// Marks the requirements in the sum of all runs.
     pub(crate) fn mark(&self, sum: &mut Coverage) {
-        Counter::RequiresCompletion.count_if(true, sum);
-        Counter::RequiresFault.count_if(self.fault, sum);
-        Counter::RequiresEveryFault.count_if(self.every_fault, sum);
+        sum.evidence.requires_completion = true;
+        sum.evidence.requires_fault |= self.fault;
+        sum.evidence.requires_every_fault |= self.every_fault;
     }
 }

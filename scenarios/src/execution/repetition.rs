@@ -8,7 +8,6 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::world::RUNAWAY;
 
 use super::failure::{FailureKey, has_signature};
-use super::host_limits;
 use super::run_once::{Subject, is_panic};
 use super::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::output::terminal::tell;
@@ -130,7 +129,7 @@ impl Repetition<'_> {
     /// Returns whether it shows that a run is nondeterministic.
     pub(crate) fn contradicts(self, run: &Run<AnyService>) -> bool {
         let (Repetition::Seed(again) | Repetition::Case(again)) = self;
-        !self.confirms(run) && ![run, again].iter().any(|run| host_limits::were_reached(&run.coverage))
+        !self.confirms(run) && ![run, again].iter().any(|run| run.coverage.evidence.host_limit)
     }
 }
 

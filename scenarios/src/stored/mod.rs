@@ -1,5 +1,9 @@
 //! Reads the data that earlier releases have stored. No other module knows its old forms.
 
 pub(crate) mod causes;
+mod coverage;
+pub(crate) mod hunt;
+mod notice;
 pub(crate) mod program_cases;
 pub(crate) mod program_identity;
+pub(crate) mod shard;

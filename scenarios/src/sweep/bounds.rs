@@ -67,9 +67,7 @@ impl Part {
     pub(super) fn remark_on_bounds(&mut self) {
         for (bound, sample) in self.samples() {
             let remark = match self.answer(&bound, sample) {
-                Answer::Unmeasured(reason, remedy) => {
-                    Remark::new(RemarkClass::Gap, Remark::TOO_FEW_SEEDS, &reason, &remedy)
-                }
+                Answer::Unmeasured(reason, remedy) => Remark::decisive_gap("too-few-seeds", &reason, &remedy),
                 Answer::Met if bound.share.is_some() => {
                     Remark::new(RemarkClass::Checked, "met-share", &describe(&bound, sample), "")
                 }

@@ -56,18 +56,15 @@ pub(crate) struct Terms {
     pub(crate) meant_for: u64,
     /// The least coverage: names of `Coverage` or milestones, with counts.
     pub(crate) reach: Vec<(String, u64)>,
-    /// In shards without `requirements`: the number of faults, if each must be injected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    must_strike: Option<u64>,
     /// Whether a missed property of a program counts like a missed `reach`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     requires_properties: bool,
-    /// The evidence that a pass needs. Older shards have none.
+    /// The evidence that a pass needs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     requirements: Option<Requirements>,
     /// The expected violation.
     sought: Option<ExpectedViolation>,
-    /// The properties. Older shards have none.
+    /// The properties.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checks: Vec<Check>,
     /// The `bounds` whose seeds are counted.
@@ -109,7 +106,7 @@ pub(crate) struct Counts {
     /// The violations, in the order in which they first occurred.
     pub(crate) violations: Vec<ViolationGroup>,
     /// The runs that exhausted a budget.
-    pub(crate) inconclusive: Option<Inconclusive>,
+    pub(crate) inconclusive: Option<Notice>,
     /// The runs with more faults than the protocol tolerates.
     pub(crate) exceeded: Option<Notice>,
     /// The first of those in which a stated fault has broken a property.
@@ -125,36 +122,15 @@ pub(crate) struct Counts {
     /// The longest outage of the scenario's own runs, with its first seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) longest_outage: Option<(u64, Outage)>,
-    /// The service that the clients of those runs received. Older shards have none.
+    /// The service that the clients of those runs received.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) service: Option<ServiceFigures>,
-    /// The comparison of a saved case with its recording. Older shards have none.
+    /// The comparison of a saved case with its recording.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) case: Option<CaseReplay>,
     /// The sample of each bound of the terms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) samples: Vec<Sample>,
-}
-
-/// The runs without a verdict. Shards store only the notice.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(from = "Notice", into = "Notice")]
-pub(crate) struct Inconclusive {
-    notice: Notice,
-    /// Whether the reason ends the sweep of the scenario.
-    is_final: bool,
-}
-
-impl From<Notice> for Inconclusive {
-    fn from(notice: Notice) -> Inconclusive {
-        Inconclusive { is_final: notice.abort().is_some_and(Abort::is_final), notice }
-    }
-}
-
-impl From<Inconclusive> for Notice {
-    fn from(runs: Inconclusive) -> Notice {
-        runs.notice
-    }
 }
 
 /// All violations with one signature.
@@ -231,7 +207,6 @@ impl Terms {
                 }
                 _ => Vec::new(),
             },
-            must_strike: None,
             requires_properties: scenario.protocol.hosted
                 && scenario.expect.requires_evidence
                 && scenario.strategy == Strategy::File,
@@ -278,14 +253,11 @@ impl Counts {
     /// Returns whether all counts are plausible, so that the sum of tens of thousands of shards
     /// cannot overflow.
     pub(crate) fn are_plausible(&self) -> bool {
-        let notices =
-            self.inconclusive.iter().map(|runs| &runs.notice).chain(&self.exceeded).map(|notice| notice.seeds);
+        let notices = self.inconclusive.iter().chain(&self.exceeded).map(|notice| notice.seeds);
         let seeds = self.violations.iter().map(|met| met.seeds).chain(notices);
         let wavering = self.wavering.iter().map(|wavering| wavering.seeds);
-        let covered = self.coverage.named().into_iter().map(|(_, number)| number);
-        let covered = covered.chain(self.coverage.milestones.values().copied());
-        let kinds = self.coverage.kinds.values().flat_map(|kind| [kind.struck, kind.acted]);
-        let counted = [self.ran, self.counted_ops].into_iter().chain(seeds).chain(wavering).chain(covered).chain(kinds);
+        let counted =
+            [self.ran, self.counted_ops, self.coverage.largest_count()].into_iter().chain(seeds).chain(wavering);
         let samples = self.samples.iter().flat_map(|sample| [sample.seeds, sample.misses, sample.undecided]);
         counted.chain(samples).all(|count| count < MOST)
     }
@@ -294,27 +266,20 @@ impl Counts {
     /// away. No seed runs after that: it would waste as much time.
     pub(crate) fn is_aborted(&self) -> bool {
         let ran_away = |met: &ViolationGroup| met.signature.split('/').next() == Some(RUNAWAY);
-        self.has_final_notice() || (self.caught.is_none() && self.violations.iter().any(ran_away))
+        self.inconclusive.as_ref().is_some_and(is_final)
+            || (self.caught.is_none() && self.violations.iter().any(ran_away))
     }
 
-    fn has_final_notice(&self) -> bool {
-        self.inconclusive.as_ref().is_some_and(|runs| runs.is_final)
-    }
-
-    /// Counts a run without a verdict. A final reason replaces the earlier ones.
-    pub(crate) fn note_inconclusive(&mut self, seed: u64, why: &str, abort: Option<Abort>) {
-        let is_final = abort.is_some_and(Abort::is_final);
-        self.inconclusive.take_if(|_| is_final);
-        let first = || Inconclusive { notice: Notice { seeds: 0, first: seed, why: why.to_owned() }, is_final };
-        self.inconclusive.get_or_insert_with(first).notice.seeds += 1;
+    /// Counts runs without a verdict. A final reason replaces the earlier ones.
+    pub(crate) fn add_inconclusive(&mut self, later: Notice) {
+        self.inconclusive.take_if(|_| is_final(&later));
+        later.add_to(&mut self.inconclusive);
     }
 
     /// Adds the counts of the seeds that follow these.
     pub(crate) fn append(&mut self, later: Counts) {
         if self.is_aborted() {
             return;
-        } else if later.has_final_notice() {
-            self.inconclusive = None;
         }
         self.ran += later.ran;
         self.case = self.case.or(later.case);
@@ -336,7 +301,7 @@ impl Counts {
                 }
             }
         }
-        add_later(&mut self.inconclusive, later.inconclusive, |known, more| known.notice.seeds += more.notice.seeds);
+        later.inconclusive.into_iter().for_each(|notice| self.add_inconclusive(notice));
         add_later(&mut self.statistics, later.statistics, |known, more| known.add(&more));
         add_later(&mut self.service, later.service, |known, more| known.add(&more));
         add_later(&mut self.exceeded, later.exceeded, |known, more| known.seeds += more.seeds);
@@ -353,6 +318,10 @@ impl Counts {
     pub(crate) fn violation_group(&mut self, side: Side, signature: &str) -> Option<&mut ViolationGroup> {
         self.violations.iter_mut().find(|met| met.side == side && met.signature == signature)
     }
+}
+
+fn is_final(notice: &Notice) -> bool {
+    notice.abort.is_some_and(Abort::is_final)
 }
 
 /// Keeps the earlier value and adds the later one to it.
@@ -379,7 +348,7 @@ impl Part {
             simulated: counts.simulated,
             coverage: counts.coverage,
             violations: counts.violations.into_iter().map(|met| found(met, &terms, cases)).collect(),
-            inconclusive: counts.inconclusive.map(Notice::from),
+            inconclusive: counts.inconclusive,
             exceeded: counts.exceeded,
             excess: counts.excess.map(|run| run.report((Path::new(&terms.name), terms.strategy), cases)),
             undecided,
@@ -406,16 +375,12 @@ impl Part {
         let got = |wanted: &str| named.iter().find(|(name, _)| *name == wanted).map_or(0, |(_, number)| *number);
         let reach = self.terms.reach.iter();
         let numbers = reach.map(|(name, wanted)| Unmet { name: name.clone(), wanted: *wanted, got: got(name) });
-        let struck = self.terms.must_strike.map(|wanted| {
-            let got = wanted.saturating_sub(self.counts.coverage.never_struck.len() as u64);
-            Unmet { name: "every-fault-strikes".to_owned(), wanted, got }
-        });
         let missed = properties
             .iter()
             .filter(|property| self.terms.requires_properties && PropertyResult::of(property).is_missed())
             .filter(|property| self.terms.reach.iter().all(|(name, _)| name != property.name))
             .map(|property| Unmet { name: property.name.to_owned(), wanted: 1, got: 0 });
-        let scaled = numbers.chain(struck).chain(missed).map(|it| Unmet { wanted: self.terms.goal(it.wanted), ..it });
+        let scaled = numbers.chain(missed).map(|it| Unmet { wanted: self.terms.goal(it.wanted), ..it });
         scaled.filter(|unmet| unmet.got < unmet.wanted).collect()
     }
 

@@ -1,7 +1,6 @@
 //! Judges each run of a sweep on its own, as `replay` does.
 
 use shaketable_reports::Outcome;
-use shaketable_sim::protocol::internal::{EvidenceCounter, count_skipped_fault};
 use shaketable_sim::run::{Coverage, NeverStruck, Obstacle, Run, Verdict};
 
 use super::counts::{Counts, Part, Terms};
@@ -29,7 +28,7 @@ impl SingleSeed {
     pub(super) fn judge(&mut self, coverage: &mut Coverage, operations: u64) {
         let counts = Counts { ran: 1, coverage: coverage.clone(), counted_ops: operations, ..Counts::default() };
         self.part.counts = counts;
-        EvidenceCounter::NothingTested.count_if(self.part.outcome().0 != Outcome::Passed, coverage);
+        coverage.evidence.nothing_tested += u64::from(self.part.outcome().0 != Outcome::Passed);
     }
 }
 
@@ -48,6 +47,6 @@ pub(crate) fn count_skipped_faults(scenario: &Scenario, run: &Run<AnyService>, t
     let skipped = Vec::from_iter(run.coverage.never_struck.iter().filter(is_skipped));
     // A run that has ended early says nothing about the aim of its later faults.
     let was_due = |it: &&&NeverStruck| run.verdict == Verdict::Pass || it.reason > Obstacle::TooLate;
-    skipped.iter().filter(was_due).for_each(|fault| count_skipped_fault(fault, total));
+    skipped.iter().filter(was_due).for_each(|fault| *total.evidence.skipped_faults.of((*fault).clone()) += 1);
     skipped.is_empty()
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use shaketable_reports::{Column, Nondeterminism, Notice, ServiceFigures, Side, Statistics};
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::{Bound, EvidenceCounter, Figures, Outage, RUNS_WITHOUT_WORKLOAD};
+use shaketable_sim::protocol::internal::{Bound, Figures, Outage};
 use shaketable_sim::run::{Coverage, Verdict, Violation};
 use shaketable_sim::time::Span;
 use shaketable_verdicts::result::{CaseReplay, Comparison};
@@ -174,24 +174,24 @@ impl<'a> Tally<'a> {
             Verdict::Pass if counts => self.counts.counted_ops += operations(&run.coverage),
             Verdict::Pass => {}
             Verdict::Violation(violation) => self.violation(subject, attempt, violation, cases),
-            Verdict::Inconclusive(why) if *abort == Some(Abort::CannotSimulate) => {
-                self.counts.note_inconclusive(seed, why, *abort);
-            }
-            Verdict::Inconclusive(why) if abort.is_some() => {
-                // Only the first seed is shown, and a final reason is why the scenario ends.
-                let is_final = abort.is_some_and(Abort::is_final);
-                let why = if is_final && side == Side::Reference {
-                    format!("{why} (reference implementation)")
-                } else {
-                    with_side(side, why)
-                };
-                let command = from_seed(&self.scenario.path, self.scenario.strategy, side, seed);
-                self.counts.note_inconclusive(seed, &Notice::with_command(&why, &command), *abort);
-            }
             // An undecided run of the protocol with the bug does not matter if another seed catches
             // the bug.
-            Verdict::Inconclusive(why) => self.counts.note_inconclusive(seed, &with_side(side, why), None),
-            Verdict::AssumptionExceeded(why) => count_notice(&mut self.counts.exceeded, seed, &with_side(side, why)),
+            Verdict::Inconclusive(why) => {
+                // Only the first seed is shown, and a final reason is why the scenario ends.
+                let why = match abort {
+                    Some(Abort::CannotSimulate) => why.clone(),
+                    Some(abort) if abort.is_final() && side == Side::Reference => {
+                        format!("{why} (reference implementation)")
+                    }
+                    _ => with_side(side, why),
+                };
+                let command = || from_seed(&self.scenario.path, self.scenario.strategy, side, seed);
+                let reproduce = abort.is_some_and(Abort::exceeds_limits).then(command);
+                self.counts.add_inconclusive(Notice { abort: *abort, reproduce, ..Notice::new(1, seed, why) });
+            }
+            Verdict::AssumptionExceeded(why) => {
+                Notice::new(1, seed, with_side(side, why)).add_to(&mut self.counts.exceeded)
+            }
         }
     }
 
@@ -252,8 +252,8 @@ impl<'a> Tally<'a> {
 /// Returns the operations that a passing run has completed. Without a workload, or with a sequence,
 /// the run itself is the evidence.
 fn operations(coverage: &Coverage) -> u64 {
-    let sequences = EvidenceCounter::SequenceCompleted.get(coverage);
-    if coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD) { 1 } else { coverage.completed_ops.max(sequences) }
+    let sequences = coverage.evidence.sequence_completed;
+    if coverage.runs_without_workload.is_some() { 1 } else { coverage.completed_ops.max(sequences) }
 }
 
 fn with_side(side: Side, why: &str) -> String {
@@ -261,8 +261,4 @@ fn with_side(side: Side, why: &str) -> String {
         Side::Own => why.to_owned(),
         Side::Reference => format!("reference implementation: {why}"),
     }
-}
-
-fn count_notice(notice: &mut Option<Notice>, seed: u64, why: &str) {
-    notice.get_or_insert_with(|| Notice { seeds: 0, first: seed, why: why.to_owned() }).seeds += 1;
 }

@@ -11,7 +11,7 @@ use shaketable_histories::drawn::involved;
 use shaketable_reports::{Check, add_properties_json};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::trace::TextSink;
@@ -75,7 +75,7 @@ pub(super) fn footer(subject: Subject<'_>, Outcome { run, diagnosis }: &Outcome<
     if let Some(waits) = subject.scenario.waits(run, diagnosis.waits.as_ref()) {
         footer["availability"] = json!(waits.availability(&run.history));
     }
-    if EvidenceCounter::RecoveryUnobserved.is_in_all_runs(&run.coverage) {
+    if run.coverage.evidence.is_all_runs(run.coverage.evidence.recovery_unobserved) {
         footer["recovery-unobserved"] = true.into();
     }
     let advice = Remark::all(RemarkClass::Advice, &run.coverage);

@@ -75,15 +75,15 @@ impl Examples {
     /// Returns the example for a run. A branch needs a saved case, so it may have none.
     pub(super) fn of_run(&mut self, runs: &Runs<'_>, index: u64, may_repeat: bool) -> Option<ExampleRun> {
         let seed = runs.first_seed.saturating_add(index);
-        let Some(branch) = runs.branches.get(&index) else {
+        let Some((scenario, branch_seed)) = runs.branches.get(&index) else {
             return Some(self.of_seed(&Runs { scenario: runs.scenario.filter(|_| may_repeat), ..*runs }, seed));
         };
         let stem = stem(runs, &format!("run-{}", index.saturating_add(1)));
-        if let Some((scenario, seed)) = branch.as_ref().filter(|_| may_repeat && self.is_due(&stem)) {
-            let run = Subject { scenario, side: Side::Own }.run(*seed, None);
+        if may_repeat && self.is_due(&stem) {
+            let run = Subject { scenario, side: Side::Own }.run(*branch_seed, None);
             let observed = confirmation::observe(scenario, &run, &self.tables)?;
             let case = self.write(&format!("{stem}.toml"), &case_format::render(scenario, &run, observed))?;
-            self.add(&stem, scenario, seed.0, command(&format!("replay {}", quoted(&case))));
+            self.add(&stem, scenario, branch_seed.0, command(&format!("replay {}", quoted(&case))));
         }
         self.written.get(&stem).cloned()
     }

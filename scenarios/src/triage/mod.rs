@@ -9,7 +9,6 @@ use std::path::Path;
 use shaketable_reports::triage::{ExampleRun, Failure, FailureId, KnownFailure, Triage, TriagedScenario};
 use shaketable_reports::{Check, CheckResult, Found, Hunted, Side, Summary, Tested, Verdicts};
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::RunsBy;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Coverage;
 
@@ -204,8 +203,8 @@ impl Collector {
                 passed: first.passed.is_some() || lane.completed > 0,
                 violations: violations.map(String::as_str).collect(),
                 excused: lane.exceeded.is_some(),
-                broken: RunsBy::BrokenProperty.get(&lane.coverage),
-                undecided: RunsBy::UndecidedProperty.get(&lane.coverage),
+                broken: lane.coverage.evidence.broken.by_name(),
+                undecided: lane.coverage.evidence.undecided.by_name(),
                 served: lane.completed > 0,
                 recovered: Verdicts::show_recovery(&lane.coverage),
             };

@@ -5,8 +5,9 @@
 
 mod counts;
 
-pub(crate) use counts::Counter;
-pub use counts::PropertySummary;
+pub use counts::{Declaration, PropertyCounts, PropertySummary};
+
+use serde::{Deserialize, Serialize};
 
 use crate::digest::digest_of;
 
@@ -26,7 +27,8 @@ pub fn split_property(name: &str) -> Option<(&'static str, &str)> {
 }
 
 /// The kind of a property.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum PropertyKind {
     /// A condition that is never false, and is evaluated in some run.
     Always,
@@ -61,13 +63,9 @@ impl PropertyKind {
         (PropertyKind::OptionalSometimes, "optional-sometimes"),
     ];
 
-    /// Returns the name in reports and stored files.
+    /// Returns the name in reports.
     pub fn name(self) -> &'static str {
         Self::NAMES[self as usize].1
-    }
-
-    fn named(name: &str) -> Option<PropertyKind> {
-        Self::NAMES.into_iter().find(|(_, known)| *known == name).map(|(kind, _)| kind)
     }
 }
 

@@ -16,20 +16,19 @@ pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};
 pub use super::workload::{WorkloadType, shipped_workloads};
 pub use crate::availability::{Availability, Outage, PERCENTILES, RunSample, Successes, Waits, brief};
-pub use crate::evidence::{EvidenceCounter, Remark, RemarkClass, TO_REVIEW};
+pub use crate::evidence::EvidenceCounts;
 pub use crate::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError, FaultHandler, RequestSelector};
 pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
 pub use crate::faults::protocols::{PROTOCOL_FAULTS, is_protocol_fault};
 pub use crate::figures::{Bound, Compliance, Figure, Figures, Invalid, Measurement, Scope, Unit, position, ratio};
-pub use crate::hosted_workload::{
-    CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,
-};
+pub use crate::hosted_workload::{CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload};
 pub use crate::outcome::DroppedCommand;
 pub use crate::outcome::{Abort, ClockSuspect, Diagnosis, ExcusedViolation, Outcome, Sighting};
 pub use crate::properties::{
-    PROPERTY_CHECKS, PropertyEvent, PropertyKind, PropertyState, PropertySummary, split_property,
+    Declaration, PROPERTY_CHECKS, PropertyCounts, PropertyEvent, PropertyKind, PropertyState, PropertySummary,
+    split_property,
 };
-pub use crate::run_counts::{RunsBy, count_skipped_fault, skipped_faults};
+pub use crate::remark::{Remark, RemarkClass, RemarkEffect, TO_REVIEW};
 
 /// A line of a script, for any service.
 pub type Line = Scripted<Op>;

@@ -1,9 +1,9 @@
 //! What hosted nodes report about the life cycle of their programs.
 
 use super::crash_site::CrashSite;
-use crate::evidence::Remark;
 use crate::faults::trigger::Phase;
 use crate::id::NodeId;
+use crate::remark::Remark;
 use crate::time::{Instant, Span};
 
 /// An event of a program that the core acts on.

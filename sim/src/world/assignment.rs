@@ -100,7 +100,7 @@ impl Core<'_> {
         if self.assignment.requested.contains(&false) && !self.clients.is_empty() && self.turn(0) == NextRequest::Paced
         {
             for node in self.replicas().into_iter().filter(|node| !self.assignment.requested[node.index()]) {
-                self.coverage.note_no_requests(node);
+                *self.coverage.evidence.without_requests.of(node) = 1;
             }
         }
     }

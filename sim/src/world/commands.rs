@@ -3,10 +3,10 @@
 use super::events::Availability;
 use super::nodes::Input;
 use super::{Core, Event};
-use crate::evidence::{Remark, RemarkClass};
 use crate::id::NodeId;
 use crate::node::{ABORTED_CHANGE, CHANGED_MEMBERS, Cluster, Command, IGNORED_COMMAND, Milestone, Role};
 use crate::outcome::DroppedCommand;
+use crate::remark::{Remark, RemarkClass, RemarkEffect};
 use crate::run::{NeverStruck, Obstacle};
 use crate::sort::CompactSort;
 
@@ -237,7 +237,9 @@ impl Core<'_> {
         self.note_completion(last);
         if self.has_unfinished_change() {
             let reason = "the end of a membership change, because the members differ from those requested";
-            Remark::new(RemarkClass::Gap, Remark::UNFINISHED_CHANGE, reason, CHANGE_REMEDY).add_to(&mut self.coverage);
+            Remark::new(RemarkClass::Gap, Remark::UNFINISHED_CHANGE, reason, CHANGE_REMEDY)
+                .with(RemarkEffect::ListedIfAlways)
+                .add_to(&mut self.coverage);
         }
         let has_worked = |issued: &IssuedCommand| issued.has_changed_members || met == Some(issued.injected);
         let lost =
@@ -271,8 +273,7 @@ impl Core<'_> {
                     kind: fault.kind.name.into(),
                     reason,
                 });
-                Remark::new(RemarkClass::Gap, Remark::IGNORED_COMMAND, fault.kind.name, remedy)
-                    .add_to(&mut self.coverage);
+                *self.coverage.evidence.command_remedies.of((fault.kind.name.to_owned(), remedy.to_owned())) += 1;
             }
         }
         self.coverage.never_struck.compact_sort_by_key(|fault| fault.number);
@@ -292,7 +293,9 @@ impl Core<'_> {
         if nodes().filter(has_crashed).all(|node| !views.includes(node)) {
             let reason = "the loss of a replica, because the crashed nodes own no key";
             let remedy = "crash the replicas of a key, or raise `keys` in [clients]";
-            Remark::new(RemarkClass::Gap, Remark::IDLE_TARGETS, reason, remedy).add_to(&mut self.coverage);
+            Remark::new(RemarkClass::Gap, "idle-targets", reason, remedy)
+                .with(RemarkEffect::ListedIfAlways)
+                .add_to(&mut self.coverage);
         }
     }
 }

@@ -5,10 +5,10 @@ use super::machine::Machine;
 use super::nodes::Nodes;
 use crate::check::invariant::NodeEvent;
 use crate::check::leaders::ELECTION_SAFETY;
-use crate::evidence::{Remark, RemarkClass};
 use crate::id::NodeId;
 use crate::node::Role;
 use crate::protocol::consensus::Enforcement;
+use crate::remark::{Remark, RemarkClass};
 use crate::time::{Instant, Span};
 
 const COARSE_EPOCHS: &str = "the log has higher terms than `Replica::observe` reports; report those terms as epochs";

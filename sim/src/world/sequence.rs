@@ -5,7 +5,6 @@
 use super::Core;
 use super::fault_triggers::{Interest, TriggerEvent};
 use crate::availability::brief;
-use crate::evidence::EvidenceCounter;
 use crate::faults::target::{ClusterView, Subject};
 use crate::faults::trigger::{Counters, Occasion, Passing, Phase};
 use crate::id::{NodeId, OpId};
@@ -257,7 +256,7 @@ impl Core<'_> {
                 ("missed", self.now, story)
             }
             (None, None) => {
-                EvidenceCounter::SequenceCompleted.count_if(true, &mut self.coverage);
+                self.coverage.evidence.sequence_completed += 1;
                 return None;
             }
         };

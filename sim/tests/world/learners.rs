@@ -6,7 +6,6 @@ use shaketable_sim::check::invariant::NoInvariants;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, Node, Observation, Op, Recovered, Role};
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::protocol::internal::RunsBy;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::Objects;
@@ -98,5 +97,5 @@ fn a_reachable_learner_must_catch_up() {
     isolation.permanent = true;
     plan.faults = vec![isolation];
     let isolated = run(&plan, true, true);
-    assert_eq!((&isolated.verdict, RunsBy::Exemption.get(&isolated.coverage)), (&Verdict::Pass, vec![("n2", 1)]));
+    assert_eq!((&isolated.verdict, isolated.coverage.evidence.exempt.by_name()), (&Verdict::Pass, vec![("n2", 1)]));
 }

@@ -211,7 +211,7 @@ fn decided(tested: &Tested) -> Option<Status> {
     let matters = tested.outcome != Outcome::Caught;
     let (what, notice) = notices.into_iter().find_map(|(what, notice)| notice.as_ref().map(|notice| (what, notice)))?;
     let seeds = counted(notice.seeds, "seed");
-    let (why, command) = notice.reason_and_command();
+    let (why, command) = (&notice.why, notice.reproduce.as_ref());
     let reproduce = command.map(|command| format!("; reproduce: {command}")).unwrap_or_default();
     matters.then(|| Status::Unknown(format!("{what}: {why}; {seeds}, the first is {}{reproduce}", notice.first)))
 }

@@ -5,15 +5,13 @@
 mod omissions;
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{
-    EvidenceCounter as Counter, Remark, RemarkClass, TESTS_BEFORE_FAULTS, split_property,
-};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass, RemarkEffect, split_property};
 use shaketable_sim::run::Coverage;
 
 use super::properties::PropertyResult;
 use crate::text::{Tint, counted, grouped};
 
-/// The evidence in the summed coverage of some runs. Older shards have none, and show no gaps.
+/// The evidence in the summed coverage of some runs.
 #[derive(Clone, Copy)]
 pub struct Evidence<'a>(pub &'a Coverage);
 
@@ -56,18 +54,20 @@ impl Evidence<'_> {
     }
 
     pub(crate) fn gaps(self) -> Vec<Gap> {
-        let gap = |remark: Remark| {
-            let (prevents_pass, Remark { kind, reason, remedy, .. }) = (remark.prevents_pass(), remark);
-            Gap { kind, reason, remedy, prevents_pass }
+        let gap = |Remark { kind, reason, remedy, effect, .. }| Gap {
+            kind,
+            reason,
+            remedy,
+            prevents_pass: effect == RemarkEffect::PreventsPass,
         };
-        let applies = |remark: &Remark| match remark.kind.as_str() {
-            Remark::IGNORED_COMMAND => false,
-            Remark::IDLE_TARGETS | Remark::UNFINISHED_CHANGE => remark.is_in_all_runs(self.0),
-            Remark::NO_CANDIDATES => self.0.milestones.get("candidate").is_none_or(|&matches| matches == 0),
-            _ => true,
+        let counts = &self.0.evidence;
+        let has_candidate = self.0.milestones.get("candidate").is_some_and(|&matches| matches > 0);
+        let applies = |remark: &Remark| match remark.effect {
+            RemarkEffect::ListedIfAlways => counts.remarks.get(remark) == counts.passed,
+            _ => !(has_candidate && remark.kind == Remark::NO_CANDIDATES),
         };
         let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().filter(applies).map(gap);
-        if !self.has(Counter::Passed) {
+        if counts.passed == 0 {
             return remarked.filter(|gap| gap.prevents_pass).collect();
         }
         // No change of the faults would help such a suite.
@@ -82,11 +82,12 @@ impl Evidence<'_> {
     /// Returns the remarks other than gaps. They also apply if no run has passed.
     pub(crate) fn remarks(self) -> impl Iterator<Item = Remark> {
         let classes = [RemarkClass::Checked, RemarkClass::Review, RemarkClass::Advice, RemarkClass::Setup];
-        let with_count = move |remark: Remark| match remark.count(self.0) {
-            Some(count) => {
-                Remark { reason: format!("{} ({})", remark.reason, crate::counted(count, "time")), ..remark }
+        let with_count = move |mut remark: Remark| {
+            if remark.effect == RemarkEffect::Counted {
+                let times = counted(self.0.evidence.remarks.get(&remark), "time");
+                remark.reason += &format!(" ({times})");
             }
-            None => remark,
+            remark
         };
         classes.into_iter().flat_map(move |class| Remark::all(class, self.0)).map(with_count)
     }
@@ -102,60 +103,52 @@ impl Evidence<'_> {
 
     /// Describes what the passing runs have tested. `None` if there is no such run.
     pub(crate) fn summary(self) -> Option<String> {
-        let (passed, untested) = (self.count(Counter::Passed), self.count(Counter::NothingTested));
+        let counts = &self.0.evidence;
+        let (passed, untested) = (counts.passed, counts.nothing_tested);
         if (1..passed).contains(&untested) {
             let tested = counted(passed - untested, "passing run");
             return Some(format!("{tested}; {} more had no violation, but tested nothing", grouped(untested)));
         }
-        let phases = [Counter::FaultActed, Counter::WorkloadCompleted, Counter::FinalChecksCompleted];
-        if untested == 0 && phases.iter().all(|phase| phase.is_in_all_runs(self.0)) && self.properties(|_| true).1 == 0
-        {
+        let phases = [counts.fault_acted, counts.workload_completed, counts.final_checks_completed];
+        if untested == 0 && phases.iter().all(|phase| counts.is_all_runs(*phase)) && self.properties(|_| true).1 == 0 {
             return Some(format!("{}, with effective faults and final checks", counted(passed, "passing run")));
         }
-        let mut parts = vec![format!("{} with effective faults", grouped(self.count(Counter::FaultActed)))];
-        if self.has(Counter::HasWorkload) {
-            parts.push(format!("{} with a completed workload", grouped(self.count(Counter::WorkloadCompleted))));
+        let mut parts = vec![format!("{} with effective faults", grouped(counts.fault_acted))];
+        if counts.has_workload > 0 {
+            parts.push(format!("{} with a completed workload", grouped(counts.workload_completed)));
         }
-        if self.has(Counter::HasFinalChecks) {
-            parts.push(format!("{} with final checks", grouped(self.count(Counter::FinalChecksCompleted))));
+        if counts.has_final_checks > 0 {
+            parts.push(format!("{} with final checks", grouped(counts.final_checks_completed)));
         }
         let runs = counted(passed, if untested > 0 { "completed run" } else { "passing run" });
         let mut text = format!("{runs}: {}", parts.join(", "));
         if let (evaluated, all @ 1..) = self.properties(|_| true) {
             text += &format!("; {} of {} properties evaluated", grouped(evaluated), grouped(all));
         }
-        self.has(Counter::Passed).then_some(text)
+        (counts.passed > 0).then_some(text)
     }
 
     /// Adds any `remarks` to the object of a scenario, and `evidence` if it has a pass or a gap.
     pub fn add_json(self, object: &mut Value) {
-        let remark = |Remark { class, kind, reason, remedy }| json!({ "class": class.name(), "kind": kind, "reason": reason, "remedy": remedy });
+        let remark = |Remark { class, kind, reason, remedy, .. }| json!({ "class": class.name(), "kind": kind, "reason": reason, "remedy": remedy });
         if self.remarks().next().is_some() {
             object["remarks"] = self.remarks().map(remark).collect();
         }
         self.add_omissions(object);
-        if !self.has(Counter::Passed) && self.gaps().is_empty() {
+        if self.0.evidence.passed == 0 && self.gaps().is_empty() {
             return;
         }
         let gap = |gap: &Gap| json!({ "kind": gap.kind, "reason": gap.reason, "remedy": gap.remedy, "prevents-pass": gap.prevents_pass });
         let (evaluated, properties) = self.properties(|_| true);
         object["evidence"] = json!({
-            "passing-runs": self.count(Counter::Passed),
-            "with-effective-faults": self.count(Counter::FaultActed),
-            "with-completed-workload": self.count(Counter::WorkloadCompleted),
-            "with-final-checks": self.count(Counter::FinalChecksCompleted),
+            "passing-runs": self.0.evidence.passed,
+            "with-effective-faults": self.0.evidence.fault_acted,
+            "with-completed-workload": self.0.evidence.workload_completed,
+            "with-final-checks": self.0.evidence.final_checks_completed,
             "properties": properties,
             "evaluated-properties": evaluated,
             "gaps": self.gaps().iter().map(gap).collect::<Vec<_>>(),
         });
-    }
-
-    fn count(self, counter: Counter) -> u64 {
-        counter.get(self.0)
-    }
-
-    fn has(self, counter: Counter) -> bool {
-        self.count(counter) > 0
     }
 
     /// Counts the enabled properties of some checks: those with a result, and all.
@@ -170,7 +163,7 @@ impl Evidence<'_> {
     }
 
     fn no_effective_fault(self) -> Option<Gap> {
-        let prevents_pass = self.has(Counter::RequiresFault);
+        let prevents_pass = self.0.evidence.requires_fault;
         let (reason, remedy) = if self.0.faults > 0 {
             (
                 "no fault had an effect in a passing run",
@@ -199,19 +192,19 @@ impl Evidence<'_> {
             remedy: remedy.to_owned(),
             prevents_pass,
         };
-        (!self.has(Counter::FaultActed)).then_some(gap)
+        (self.0.evidence.fault_acted == 0).then_some(gap)
     }
 
     fn workload(self) -> Option<Gap> {
-        if self.has(Counter::HasWorkload) {
+        if self.0.evidence.has_workload > 0 {
             return self.incomplete(
                 "incomplete-workload",
-                (Counter::WorkloadCompleted, Counter::HasWorkload),
+                (self.0.evidence.workload_completed, self.0.evidence.has_workload),
                 "all reads, all writes or all driver commands failed to complete",
                 "check the responses in a trace, or raise `duration`",
             );
         }
-        let checked = if self.has(Counter::ChecksConsensus) {
+        let checked = if self.0.evidence.checks_consensus {
             "exits, readiness and the consensus group's logs"
         } else {
             "exits and readiness"
@@ -227,7 +220,7 @@ impl Evidence<'_> {
     fn final_checks(self) -> Option<Gap> {
         self.incomplete(
             "incomplete-final-checks",
-            (Counter::FinalChecksCompleted, Counter::HasFinalChecks),
+            (self.0.evidence.final_checks_completed, self.0.evidence.has_final_checks),
             "the final checks did not run",
             "exempt the workload's service from faults that stop it, or add an `eventually_` command",
         )
@@ -237,36 +230,34 @@ impl Evidence<'_> {
     fn incomplete(
         self,
         kind: &'static str,
-        (completed, planned): (Counter, Counter),
+        (completed, planned): (u64, u64),
         reason: &str,
         remedy: &'static str,
     ) -> Option<Gap> {
-        let missing = self.count(planned).saturating_sub(self.count(completed));
+        let missing = planned.saturating_sub(completed);
         (missing > 0).then(|| Gap {
             kind: kind.to_owned(),
-            reason: format!("{reason} in {} of {}", grouped(missing), counted(self.count(planned), "passing run")),
+            reason: format!("{reason} in {} of {}", grouped(missing), counted(planned, "passing run")),
             remedy: remedy.to_owned(),
-            prevents_pass: self.has(Counter::RequiresCompletion) && !self.has(completed),
+            prevents_pass: self.0.evidence.requires_completion && completed == 0,
         })
     }
 
     /// Tests that end before the first fault say nothing about it.
     fn early_end(self) -> Option<Gap> {
-        let early = *self.0.milestones.get(TESTS_BEFORE_FAULTS)?;
+        let early = self.0.tests_before_faults?;
         let (monitors, _) = self.properties(|check| ["assertion", "log"].contains(&check));
-        let has_later_checks = monitors > 0 || self.has(Counter::FinalChecksCompleted);
-        (early > self.count(Counter::Passed) / 2).then(|| Gap {
+        let has_later_checks = monitors > 0 || self.0.evidence.final_checks_completed > 0;
+        (early > self.0.evidence.passed / 2).then(|| Gap {
             kind: "tests-before-faults".to_owned(),
             reason: format!("in {}, the tests ended before the first fault", counted(early, "run")),
             remedy: "repeat them in a loop".to_owned(),
-            prevents_pass: self.has(Counter::RequiresFault)
-                && early >= self.count(Counter::FaultActed)
-                && !has_later_checks,
+            prevents_pass: self.0.evidence.requires_fault && early >= self.0.evidence.fault_acted && !has_later_checks,
         })
     }
 
     fn unchecked_durability(self) -> Option<Gap> {
-        (self.has(Counter::HasStop) && !self.has(Counter::ObligationChecked)).then(|| Gap {
+        (self.0.evidence.has_stop > 0 && self.0.evidence.obligation_checked == 0).then(|| Gap {
             kind: "unchecked-durability".to_owned(),
             reason: "no run checked that acknowledged data survives a stop".to_owned(),
             remedy: "stop the program later than `durable-within` after a write, or use the workload `set`".to_owned(),
@@ -281,7 +272,7 @@ impl Evidence<'_> {
             kind: "unevaluated-properties".to_owned(),
             reason: format!("{} of {} properties have no result", grouped(all - evaluated), grouped(all)),
             remedy: "add runs, faults or operations that reach them".to_owned(),
-            prevents_pass: self.has(Counter::RequiresCompletion) && assertions > 0 && evaluated_assertions == 0,
+            prevents_pass: self.0.evidence.requires_completion && assertions > 0 && evaluated_assertions == 0,
         })
     }
 }

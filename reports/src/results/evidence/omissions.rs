@@ -1,7 +1,7 @@
 //! The gaps that name something: a stated fault that runs lack, or a node that need not recover.
 
 use serde_json::{Map, Value, json};
-use shaketable_sim::protocol::internal::{EvidenceCounter as Counter, Remark, RemarkClass, RunsBy, skipped_faults};
+use shaketable_sim::protocol::internal::Remark;
 use shaketable_sim::run::{NeverStruck, Obstacle};
 use shaketable_sim::sort::CompactSort;
 
@@ -25,7 +25,7 @@ fn fate(fault: &NeverStruck, if_absent: &'static str) -> &'static str {
 
 impl Evidence<'_> {
     pub(super) fn uninjected_fault(self) -> Option<Gap> {
-        let fault = self.0.never_struck.first().filter(|_| self.has(Counter::RequiresEveryFault))?;
+        let fault = self.0.never_struck.first().filter(|_| self.0.evidence.requires_every_fault)?;
         let what = fate(fault, "was never injected");
         Some(Gap {
             kind: UNINJECTED_FAULT.to_owned(),
@@ -53,10 +53,9 @@ impl Evidence<'_> {
             }
             Obstacle::MaxDown => "add `max-down = \"any\"` to the fault",
             _ => {
-                let remarks = Remark::all(RemarkClass::Gap, self.0).into_iter();
-                let own =
-                    remarks.filter(|remark| remark.kind == Remark::IGNORED_COMMAND && remark.reason == fault.kind);
-                let remedies = own.map(|remark| remark.remedy).reduce(|all, next| format!("{all}, or {next}"));
+                let own = self.0.evidence.command_remedies.iter().filter(|((kind, _), _)| *kind == fault.kind);
+                let remedies =
+                    own.map(|((_, remedy), _)| remedy.clone()).reduce(|all, next| format!("{all}, or {next}"));
                 return remedies.filter(|_| fault.reason >= Obstacle::Ignored);
             }
         };
@@ -65,9 +64,9 @@ impl Evidence<'_> {
 
     /// Returns a gap for each stated fault that only some seeds lack, with its commonest reason.
     pub(super) fn skipped_faults(self) -> Vec<Gap> {
-        let mut skipped = skipped_faults(self.0);
+        let mut skipped = Vec::from_iter(self.0.evidence.skipped_faults.iter());
         skipped.retain(|(fault, _)| self.0.never_struck.iter().all(|never| never.number != fault.number));
-        let gap = |reasons: &[(NeverStruck, u64)]| {
+        let gap = |reasons: &[(&NeverStruck, u64)]| {
             let (fault, _) = reasons.iter().max_by_key(|(_, seeds)| *seeds).expect("a chunk is not empty");
             let seeds = counted(reasons.iter().map(|(_, seeds)| seeds).sum(), "seed");
             let what = fate(fault, "was skipped");
@@ -84,12 +83,12 @@ impl Evidence<'_> {
 
     /// Returns the gap of the nodes and clients that did not have to recover.
     pub(super) fn exemptions(self) -> Option<Gap> {
-        let mut names = Vec::from_iter(RunsBy::Exemption.get(self.0).into_iter().map(|(name, _)| name));
+        let mut names = Vec::from_iter(self.0.evidence.exempt.by_name().into_iter().map(|(name, _)| name));
         names.compact_sort_by_key(|name| (name.trim_end_matches(|c: char| c.is_ascii_digit()), name.len()));
-        let (runs, all) = (self.count(Counter::HasExemption), self.count(Counter::Passed));
+        let (runs, all) = (self.0.evidence.has_exemption, self.0.evidence.passed);
         let mut list = visible(&names[..names.len().min(MAX_NAMES)].join(", "));
         list.extend((names.len() > MAX_NAMES).then(|| format!(" and {} more", names.len() - MAX_NAMES)));
-        let is_always = RunsBy::Exemption.get(self.0).iter().all(|&(_, exempt)| exempt == runs);
+        let is_always = self.0.evidence.exempt.by_name().iter().all(|&(_, exempt)| exempt == runs);
         let which = if is_always { list } else { format!("some of {list}") };
         let share = if all > 1 { format!(" in {} of {}", grouped(runs), counted(all, "run")) } else { String::new() };
         (runs > 0).then(|| Gap {
@@ -102,25 +101,25 @@ impl Evidence<'_> {
 
     /// Adds `skipped-faults` and `exempt` to the object of a scenario, if it has any.
     pub(super) fn add_omissions(self, object: &mut Value) {
-        let entry = |(NeverStruck { number, kind, reason }, seeds)| json!({ "number": number, "kind": kind, "reason": reason, "seeds": seeds });
-        let skipped = Vec::from_iter(skipped_faults(self.0).into_iter().map(entry));
+        let entry = |(NeverStruck { number, kind, reason }, seeds): (&NeverStruck, u64)| json!({ "number": number, "kind": kind, "reason": reason, "seeds": seeds });
+        let skipped = Vec::from_iter(self.0.evidence.skipped_faults.iter().map(entry));
         if !skipped.is_empty() {
             object["skipped-faults"] = skipped.into();
         }
-        let exempt = RunsBy::Exemption.get(self.0).into_iter().map(|(name, runs)| (name.to_owned(), runs.into()));
-        if self.has(Counter::HasExemption) {
+        let exempt = self.0.evidence.exempt.by_name().into_iter().map(|(name, runs)| (name.to_owned(), runs.into()));
+        if self.0.evidence.has_exemption > 0 {
             object["exempt"] = Map::from_iter(exempt).into();
         }
     }
 
     /// Lists what a single passing run lacks of its stated faults and of its recovery.
     pub fn omissions_of_run(self) -> Vec<String> {
-        let fault = |(fault, _): (NeverStruck, u64)| {
-            let remedy = self.remedy_for(&fault).map(|remedy| format!("; {remedy}")).unwrap_or_default();
+        let fault = |(fault, _): (&NeverStruck, u64)| {
+            let remedy = self.remedy_for(fault).map(|remedy| format!("; {remedy}")).unwrap_or_default();
             format!("fault {} ({}), because {}{remedy}", fault.number, fault.kind, fault.reason)
         };
         let gaps =
             self.gaps().into_iter().filter(|gap| [EXEMPT, Remark::UNFINISHED_CHANGE].contains(&gap.kind.as_str()));
-        skipped_faults(self.0).into_iter().map(fault).chain(gaps.map(|gap| gap.text())).collect()
+        self.0.evidence.skipped_faults.iter().map(fault).chain(gaps.map(|gap| gap.text())).collect()
     }
 }

@@ -1,6 +1,6 @@
 //! The end of a hunt's short report: one table of what was tried, the gaps, and the result.
 
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::time::Span;
 
 use super::finding::WIDTH;
@@ -136,7 +136,7 @@ fn remarks(hunted: &Hunted) -> Vec<Note> {
     for scenario @ HuntedScenario { name, coverage, .. } in &hunted.grounds {
         let place = if hunted.grounds.len() > 1 { format!("in {name}: ") } else { String::new() };
         let start = all.len();
-        for Remark { class, kind, reason, remedy } in Evidence(coverage).remarks() {
+        for Remark { class, kind, reason, remedy, .. } in Evidence(coverage).remarks() {
             let is_repeated = |earlier: &[((String, bool), Note)]| earlier.iter().any(|((it, _), _)| *it == kind);
             let (tint, label, text) = match class {
                 // A flaky test gives several counts, and "1 more" would read as a further pass.
@@ -150,7 +150,6 @@ fn remarks(hunted: &Hunted) -> Vec<Note> {
             };
             all.push(((kind, false), (tint, label, format!("{place}{text}"))));
         }
-        let is_usual = |counter: EvidenceCounter| counter.get(coverage) > EvidenceCounter::Passed.get(coverage) / 2;
         for gap in Evidence(coverage).gaps() {
             let is_shown = match gap.kind.as_str() {
                 // It describes only the passing runs.
@@ -158,7 +157,7 @@ fn remarks(hunted: &Hunted) -> Vec<Note> {
                 UNFINISHED_LIST => hunted.remaining_runs == 0,
                 _ if gap.prevents_pass => true,
                 // Generated faults always leave some runs without service.
-                "incomplete-workload" => !is_usual(EvidenceCounter::WorkloadCompleted),
+                "incomplete-workload" => coverage.evidence.workload_completed <= coverage.evidence.passed / 2,
                 kind => !ROUTINE_GAPS.contains(&kind),
             };
             let note = (Tint::Doubtful, "not tested", format!("{place}{}", gap.text()));

@@ -62,7 +62,7 @@ fn prey(expected: bool) -> HuntFinding {
 
 #[test]
 fn a_hunt_tells_what_was_found_and_what_was_hunted_in_vain() {
-    let notice = |why: &str| Some(Notice { seeds: 2, first: 1_003, why: why.to_owned() });
+    let notice = |why: &str| Some(Notice::new(2, 1_003, why));
     let doubtful =
         HuntedScenario { exceeded: notice("n1 and n2 were lost"), inconclusive: notice("out of states"), ..ground() };
     let known = HuntFinding { runs: 0, first: None, ..prey(false) };
@@ -96,7 +96,7 @@ fn a_hunt_whose_canary_was_not_found_is_red() {
 
 #[test]
 fn what_says_most_decides_how_a_hunt_ends() {
-    let notice = || Some(Notice { seeds: 1, first: 1, why: "so".to_owned() });
+    let notice = || Some(Notice::new(1, 1, "so"));
     let undecided = HuntedScenario { inconclusive: notice(), ..ground() };
     let exceeded = HuntedScenario { exceeded: notice(), ..ground() };
     let idle = HuntedScenario { completed: 0, ..ground() };
@@ -114,7 +114,7 @@ fn what_says_most_decides_how_a_hunt_ends() {
 fn a_passing_scenario_does_not_hide_one_whose_runs_were_all_excused() {
     let mut hunted = hunt();
     let passing = hunted.grounds[0].clone();
-    let exceeded = Some(Notice { seeds: passing.runs, first: 0, why: "no quorum".to_owned() });
+    let exceeded = Some(Notice::new(passing.runs, 0, "no quorum"));
     hunted.grounds.push(HuntedScenario { exceeded, completed: 0, finding: 0, ..passing });
     assert_eq!((hunt().exit(), hunted.exit()), (Exit::Pass, Exit::NothingTested));
 }
@@ -126,7 +126,7 @@ fn the_last_line_of_the_short_report_agrees_with_the_exit_code() {
         text.lines().last().unwrap().to_owned()
     };
     let missed = Canary { protocol: "raft".to_owned(), runs: 40, found: None };
-    let doubtful = HuntedScenario { inconclusive: Some(Notice { seeds: 1, first: 1, why: "so".into() }), ..ground() };
+    let doubtful = HuntedScenario { inconclusive: Some(Notice::new(1, 1, "so")), ..ground() };
     assert_eq!(last_line(hunt()), "nothing found in 2,048 runs");
     assert!(last_line(Hunted { canaries: vec![missed], ..hunt() }).starts_with("nothing tested"));
     assert!(last_line(Hunted { grounds: vec![doubtful], ..hunt() }).starts_with("inconclusive"));

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::sweep::shards::Shard;
 use shaketable_reports::{Canary, First, HuntFinding, Hunted, HuntedScenario, Nondeterminism, Notice, Side, command};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::protocol::internal::Remark;
 use shaketable_sim::time::Span;
 
 use crate::execution::reproduce::from_seed;
@@ -60,9 +60,6 @@ pub(super) fn grounds(
 ) -> Vec<HuntedScenario> {
     let ground = |((scenario, lane), clock): ((&Scenario, &hunt::Lane), &Clock)| {
         let subject = Subject { scenario, side: Side::Own };
-        let notice = |doubt: &Option<hunt::Doubt>| {
-            doubt.as_ref().map(|doubt| Notice { seeds: doubt.runs, first: doubt.first, why: doubt.why.clone() })
-        };
         let wavering = |wavering: &hunt::Nondeterminism| Nondeterminism {
             seeds: wavering.runs,
             first: wavering.first,
@@ -73,8 +70,7 @@ pub(super) fn grounds(
         lane.add_progress(scenario, shard, run_time(scenario, *clock, threads), &mut coverage);
         for shard in stopped_shards {
             let reason = format!("shard {shard} was stopped before the end of its budget");
-            Remark::new(RemarkClass::Gap, Remark::UNFINISHED_SHARD, &reason, "resume it, and merge again")
-                .add_to(&mut coverage);
+            Remark::decisive_gap("unfinished-shard", &reason, "resume it, and merge again").add_to(&mut coverage);
         }
         HuntedScenario {
             name: scenario.path.display().to_string(),
@@ -87,9 +83,9 @@ pub(super) fn grounds(
             states: lane.growth(),
             timed: clock.runs,
             busy: span(clock.busy),
-            exceeded: notice(&lane.exceeded),
+            exceeded: lane.exceeded.clone(),
             excess: lane.excess.clone(),
-            inconclusive: notice(&lane.inconclusive),
+            inconclusive: lane.inconclusive.clone(),
             wavering: lane.wavering.as_ref().map(wavering),
             crash_sites: lane.sites.summary(scenario),
             patterns: lane.patterns.summary(scenario),
@@ -104,7 +100,7 @@ pub(super) fn check_images(hunted: &mut HuntedScenario, scenario: &Scenario, fir
     let selection = Selection::of(&scenario.path);
     let text = scenario.protocol.hosted.then(|| std::fs::read_to_string(&selection.file).ok()).flatten();
     if let Some(why) = text.and_then(|text| crate::scenario::load::warn_of_old_images(&selection, &text, tables)) {
-        hunted.inconclusive.get_or_insert(Notice { seeds: hunted.runs, first, why });
+        hunted.inconclusive.get_or_insert(Notice::new(hunted.runs, first, why));
     }
 }
 

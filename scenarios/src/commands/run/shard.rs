@@ -42,7 +42,7 @@ pub(super) fn chosen(args: &Run) -> Result<Option<Shard>, String> {
 /// If the result cannot be printed.
 pub(super) fn run(shard: Shard, tasks: Vec<Task<'_>>, args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     let executable = match Executable::current() {
-        Ok(executable) => Some(executable),
+        Ok(executable) => executable,
         Err(error) => return Ok(refuse(&error.into())),
     };
     tasks.iter().for_each(|task| task.scenario.runtime.track_inputs());

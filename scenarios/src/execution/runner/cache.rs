@@ -69,7 +69,8 @@ impl Entry {
         let Executed { outcome, trace, .. } = &self.executed;
         let (run, diagnosis) = (&outcome.run, &outcome.diagnosis);
         let of_run = run.history.len() + run.checkpoints.len() + run.messages.len() + run.coverage.milestones.len();
-        let items = of_run + diagnosis.site_visits.len() + diagnosis.sightings.len();
+        let counts = run.coverage.property_counts.len();
+        let items = of_run + counts + diagnosis.site_visits.len() + diagnosis.sightings.len();
         self.key.len() + items * ITEM_BYTES + trace.as_ref().map_or(0, |trace| trace.len())
     }
 }

@@ -236,7 +236,7 @@ impl Runner<'_> {
         scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, run_control)?;
         (outcome.diagnosis.is_restored, outcome.diagnosis.cost) = (is_restored, cost);
         if is_limited {
-            host_limits::mark(&mut outcome.run.coverage);
+            outcome.run.coverage.evidence.host_limit = true;
         }
         evidence::record(scenario, &mut outcome.run);
         Ok(())

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::history::{Operation, Outcome as Ended};
 use shaketable_sim::id::{Endpoint, NodeId};
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass, TESTS_BEFORE_FAULTS};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Span};
 
@@ -43,7 +43,7 @@ pub(in crate::programs) fn add(
     }
     // Reports compare this count with that of the runs with effective faults.
     if outcome.run.coverage.faults_acted == 0 {
-        outcome.run.coverage.milestones.remove(TESTS_BEFORE_FAULTS);
+        outcome.run.coverage.tests_before_faults = None;
     }
     let unflushed = outcome.diagnosis.unflushed.iter().copied().collect();
     let reason = "machines whose programs may hold assertions in a buffer";
@@ -57,8 +57,8 @@ pub(in crate::programs) fn add(
         Driver::Commands(_) | Driver::Programs => outcome.diagnosis.evaluations.iter().any(|(_, at)| at > stop),
     };
     let has_obligation = stops.iter().any(is_checked);
-    EvidenceCounter::HasStop.count_if(driver == Driver::Clients && !stops.is_empty(), &mut outcome.run.coverage);
-    EvidenceCounter::ObligationChecked.count_if(has_obligation, &mut outcome.run.coverage);
+    outcome.run.coverage.evidence.has_stop += u64::from(driver == Driver::Clients && !stops.is_empty());
+    outcome.run.coverage.evidence.obligation_checked += u64::from(has_obligation);
 }
 
 fn list_gap(

@@ -2,7 +2,7 @@
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{Enforcement, EvidenceCounter, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Enforcement, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 
 use crate::programs::keys::READY_AFTER_HEAL;
@@ -13,7 +13,7 @@ use crate::programs::spec::program::{Program, READY};
 /// Adds the remarks on a passing run.
 pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverage: &mut Coverage) {
     let plan = setting.plan;
-    EvidenceCounter::ChecksConsensus.count_if(program.checks_consensus(), coverage);
+    coverage.evidence.checks_consensus |= program.checks_consensus();
     add_consensus_gaps(program, coverage);
     if !program.has_services() || plan.heal.is_none() || !plan.check.enables(READY_AFTER_HEAL.0) {
         return;

@@ -15,7 +15,7 @@ use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{PropertyState, RUNS_WITHOUT_WORKLOAD, Remark};
+use shaketable_sim::protocol::internal::{PropertyState, Remark};
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_sim::time::Span;
@@ -206,7 +206,7 @@ impl Runtime for Supervised {
         if run.verdict == Verdict::Pass {
             remarks::add(&self.program, setting, &mut run.coverage);
             if test_commands::is_self_driven(&self.program, setting) {
-                run.coverage.milestones.insert(RUNS_WITHOUT_WORKLOAD.into(), 1);
+                run.coverage.runs_without_workload = Some(1);
             }
         }
         maelstrom::name_n0(setting, &mut run.verdict);

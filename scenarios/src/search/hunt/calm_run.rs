@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use shaketable_reports::counted;
+use shaketable_reports::{Notice, counted};
 use shaketable_sim::history;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
@@ -12,7 +12,6 @@ use shaketable_sim::time::Instant;
 
 use super::Event;
 use super::Hunt;
-use super::counting::count_doubt;
 use super::origin::{RequestRun, RunOrigin};
 use super::patterns::PatternList;
 use super::prepared::PreparedRun;
@@ -188,7 +187,8 @@ impl<'a> Hunt<'a> {
         let state = &mut self.state.lanes[lane];
         state.runs += 1;
         state.system.add(one.scenario.runtime.identity());
-        count_doubt(&mut state.inconclusive, one.seed.0, &why);
+        Notice { abort: Some(Abort::CannotSimulate), ..Notice::new(1, one.seed.0, why) }
+            .add_to(&mut state.inconclusive);
         Ok(())
     }
 }

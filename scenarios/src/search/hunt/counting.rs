@@ -1,12 +1,12 @@
 //! Takes the result of a run: checks it, saves its failure, and counts it.
 
-use shaketable_reports::Excess;
+use shaketable_reports::{Excess, Notice};
 use shaketable_sim::run::Verdict;
 
 use super::known_failures::has_violated;
 use super::prepared::{Finished, PreparedRun};
 use super::sources::Counted;
-use super::state::{Doubt, Nondeterminism};
+use super::state::Nondeterminism;
 use super::{Hunt, scheduling};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
@@ -16,10 +16,6 @@ use crate::scenario::Scenario;
 use crate::sweep::case_store::Cases;
 use crate::sweep::excess::ExcessRun;
 use crate::sweep::single_seed::count_skipped_faults;
-
-pub(super) fn count_doubt(known: &mut Option<Doubt>, seed: u64, why: &str) {
-    known.get_or_insert_with(|| Doubt { runs: 0, first: seed, why: why.to_owned() }).runs += 1;
-}
 
 /// Saves an [`ExcessRun`] apart from the findings, because the next start checks their cases again.
 fn save_excess(stated: &Scenario, ran: &Scenario, attempt: &Attempt, cases: &Cases) -> Option<Excess> {
@@ -121,11 +117,13 @@ impl<'a> Hunt<'a> {
                 }
                 Verdict::Violation(_) => met_before = Some(self.count_violation(one, &attempt)),
                 Verdict::AssumptionExceeded(proof) => {
-                    count_doubt(&mut lane.exceeded, seed, proof);
+                    Notice::new(1, seed, proof).add_to(&mut lane.exceeded);
                     let save = || save_excess(&self.scenarios[one.lane], &one.scenario, &attempt, self.cases);
                     lane.excess = lane.excess.take().or_else(save);
                 }
-                Verdict::Inconclusive(budget) => count_doubt(&mut lane.inconclusive, seed, budget),
+                Verdict::Inconclusive(budget) => {
+                    Notice { abort: attempt.abort, ..Notice::new(1, seed, budget) }.add_to(&mut lane.inconclusive)
+                }
             }
         } else {
             match &mut lane.wavering {

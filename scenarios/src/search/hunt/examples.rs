@@ -12,15 +12,15 @@ use super::{Hunt, Lane};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
 
-/// The examples that no seed reproduces, by index. `None` for a mutated run of a stored corpus.
-pub(crate) type Branches = BTreeMap<u64, Option<(Scenario, Seed)>>;
+/// The examples that no seed reproduces, by index.
+pub(crate) type Branches = BTreeMap<u64, (Scenario, Seed)>;
 
 impl Lane {
     pub(super) fn add_example(&mut self, prepared: &PreparedRun<'_>, run: &Run<AnyService>) {
         if self.first_runs.add(prepared.place, run) {
             // The seed alone would end at a known failure.
             let has_continued = prepared.is_altered && run.verdict != Verdict::Pass;
-            if !matches!(prepared.origin, RunOrigin::Anew | RunOrigin::From(..)) {
+            if prepared.origin != RunOrigin::Anew {
                 self.branches.push((prepared.place, prepared.origin.clone()));
             } else if has_continued {
                 self.branches.push((prepared.place, RunOrigin::Anew));
@@ -34,9 +34,8 @@ impl Hunt<'_> {
     pub(super) fn branches(&self) -> Vec<Branches> {
         let rebuild = |lane: usize, &(index, ref origin): &(u64, RunOrigin)| {
             let due = DueRun { lane, place: index, bug: None, made: Some(origin.clone()) };
-            let run = (!matches!(origin, RunOrigin::From(..))).then(|| self.prepare(&due));
-            let run = self.failed_calm_run(lane).filter(|_| index == 0).or(run);
-            (index, run.map(|run| (run.scenario.into_owned(), run.seed)))
+            let run = self.failed_calm_run(lane).filter(|_| index == 0).unwrap_or_else(|| self.prepare(&due));
+            (index, (run.scenario.into_owned(), run.seed))
         };
         let lanes = self.state.lanes.iter().enumerate();
         lanes.map(|(index, lane)| lane.branches.iter().map(|branch| rebuild(index, branch)).collect()).collect()

@@ -31,8 +31,7 @@ fn states_sampled() {
         fs::read_to_string(folder.0.join("hunt.json")).unwrap()
     };
     let guided = kept(200).replace("\"made\":null", "\"made\":\"Anew\"");
-    let steps = "\"steps\":[{\"place\":0,\"made\":\"Anew\",\"first_in\":[1]},{\"place\":3,\"made\":{\"From\":[0,0]},\"first_in\":[2,3]}]";
-    let seeds = [kept(1), kept(100), guided.clone(), guided.replacen("\"steps\":[]", steps, 1)];
+    let seeds = [kept(1), kept(100), guided];
     let seeds = seeds.iter().filter_map(|text| with_correct_digest(text)).map(String::into_bytes).collect();
     let words = &[
         "0",
@@ -45,14 +44,12 @@ fn states_sampled() {
         "\"\"",
         ",",
         "\"Anew\"",
-        "{\"From\":[0,1]}",
         "\"lane\":",
         "\"runs\":",
         "\"rest\":[]",
         "\"finds\":[]",
         "\"lanes\":[]",
         "\"canaries\":[]",
-        "\"steps\":[]",
         "{\"Case\":\"../x\"}",
         "\"version\":3",
         "\"first\":null",
@@ -96,9 +93,6 @@ mod repaired {
         assert!(read(&right, &identity).is_ok());
         for (piece, instead) in [
             ("\"rest\":[]", "\"rest\":[{\"lane\":4,\"place\":0,\"bug\":null,\"made\":null}]"),
-            ("\"rest\":[]", "\"rest\":[{\"lane\":0,\"place\":0,\"bug\":null,\"made\":{\"From\":[0,0]}}]"),
-            ("\"steps\":[]", "\"steps\":[{\"place\":0,\"made\":{\"From\":[0,0]},\"first_in\":[1]}]"),
-            ("\"met\":{}", "\"met\":{\"1\":0}"),
             ("\"lanes\":[", "\"lanes\":[],\"old\":["),
         ] {
             let wrong = rest_empty(&right).replacen(piece, instead, 1);

@@ -5,7 +5,7 @@
 //! another, it is saved, and repeated without that one too. Each case states the disabled
 //! properties in `[check]`, and therefore replays by itself.
 
-use shaketable_sim::protocol::internal::{EvidenceCounter, split_property};
+use shaketable_sim::protocol::internal::split_property;
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::sort::CompactSort;
 use shaketable_verdicts::classes::{Certainty, Needs};
@@ -133,7 +133,7 @@ impl<'a> Hunt<'a> {
             }
             if counted.verdict == Verdict::Pass {
                 self.state.lanes[one.lane].finding += 1;
-                EvidenceCounter::withdraw(&mut counted.coverage);
+                counted.coverage.evidence.withdraw_pass();
                 counted.verdict = Verdict::Violation(Violation::new(check, id, run.end, Vec::new()));
             }
         }

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use shaketable_reports::{Notice, Side, command};
 use shaketable_sim::run::Verdict;
 
+use super::Hunt;
 use super::prepared::PreparedRun;
-use super::{Doubt, Hunt};
 use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::from_seed;
 use crate::input;
@@ -26,10 +26,14 @@ impl Hunt<'_> {
             self.troubles.push(format!("the hunt stopped early, after seed {} ran away", one.seed));
         }
         let (Verdict::Inconclusive(why), Some(abort)) = (&attempt.run.verdict, attempt.abort) else { return };
-        let Some(Doubt { runs, .. }) = self.state.lanes[one.lane].inconclusive else { return };
-        if abort.exceeds_limits() && (runs == 1 || abort == Abort::OutOfMemory) {
-            let why = self.replay_command(one).map_or(why.clone(), |command| Notice::with_command(why, &command));
-            self.state.lanes[one.lane].inconclusive = Some(Doubt { runs, first: one.seed.0, why });
+        let Some(Notice { seeds, .. }) = self.state.lanes[one.lane].inconclusive else { return };
+        if abort.exceeds_limits() && (seeds == 1 || abort == Abort::OutOfMemory) {
+            let notice = Notice {
+                abort: Some(abort),
+                reproduce: self.replay_command(one),
+                ..Notice::new(seeds, one.seed.0, why)
+            };
+            self.state.lanes[one.lane].inconclusive = Some(notice);
         }
     }
 

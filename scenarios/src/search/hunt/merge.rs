@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use shaketable_reports::Exit;
+use shaketable_reports::{Exit, Notice};
 use shaketable_sim::sort::CompactSort;
 
 use super::build::Build;
@@ -14,7 +14,7 @@ use super::finds::file_name;
 use super::ledger;
 use super::recall::case_files;
 use super::scheduling::TURN;
-use super::state::{Doubt, Evidence, Find, Lane, State};
+use super::state::{Evidence, Find, Lane, State};
 use super::store::{Earlier, FILE, Identity, Record, Store, parse};
 use crate::input;
 use crate::output::atomic_file::write_anew;
@@ -238,15 +238,14 @@ impl Lane {
         self.completed += other.completed;
         self.simulated = self.simulated.saturating_add(other.simulated);
         self.coverage.add(&other.coverage);
-        merge_doubts(&mut self.exceeded, other.exceeded);
+        merge_notices(&mut self.exceeded, other.exceeded);
         self.excess = self.excess.take().into_iter().chain(other.excess).min_by_key(|run| run.seed);
-        merge_doubts(&mut self.inconclusive, other.inconclusive);
+        merge_notices(&mut self.inconclusive, other.inconclusive);
         match (&mut self.wavering, other.wavering) {
             (Some(own), other) => own.runs += other.map_or(0, |other| other.runs),
             (own, other) => *own = other,
         }
-        let convert = self.trail.merge(other.trail);
-        self.branches.extend(other.branches.into_iter().map(|(place, made)| (place, convert(made))));
+        self.branches.extend(other.branches);
         self.archive.merge(other.archive, self.runs);
         self.classes.merge(other.classes);
         self.sites.merge(other.sites);
@@ -259,8 +258,8 @@ impl Lane {
     }
 }
 
-fn merge_doubts(own: &mut Option<Doubt>, other: Option<Doubt>) {
-    let runs = own.iter().chain(&other).map(|doubt| doubt.runs).sum();
-    let first = own.take().into_iter().chain(other).min_by_key(|doubt| doubt.first);
-    *own = first.map(|first| Doubt { runs, ..first });
+fn merge_notices(own: &mut Option<Notice>, other: Option<Notice>) {
+    let seeds = own.iter().chain(&other).map(|notice| notice.seeds).sum();
+    let first = own.take().into_iter().chain(other).min_by_key(|notice| notice.first);
+    *own = first.map(|first| Notice { seeds, ..first });
 }

@@ -52,7 +52,6 @@ mod sites;
 mod sources;
 mod state;
 mod store;
-mod trail;
 mod trial_result;
 mod waivers;
 mod yields;
@@ -88,7 +87,7 @@ pub(crate) use build::Build;
 pub(crate) use examples::Branches;
 pub(crate) use merge::{Merged, shard_folder};
 pub(crate) use recall::{check_readable, lost_failure, recall};
-pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, State, takes_canaries};
+pub(crate) use state::{Canary, Evidence, Find, First, Lane, Nondeterminism, State, takes_canaries};
 pub(crate) use store::{Earlier, Identity, Store};
 pub(crate) use waivers::Waivers;
 
@@ -279,9 +278,9 @@ impl<'a> Hunt<'a> {
         self.ran_away
             || self.audit.has_failed()
             || self.state.lanes.iter().all(|lane| {
-                lane.inconclusive.as_ref().is_some_and(|doubt| {
-                    doubt.runs == lane.runs && Abort::from_released(&doubt.why) == Some(Abort::CannotSimulate)
-                })
+                lane.inconclusive
+                    .as_ref()
+                    .is_some_and(|doubt| doubt.seeds == lane.runs && doubt.abort == Some(Abort::CannotSimulate))
             })
     }
 

@@ -13,15 +13,9 @@ use crate::scenario::auto::{Pack, PatternTrial, SiteTrial};
 pub(crate) enum RunOrigin {
     /// Drawn from the seed of its index.
     Anew,
-    /// By mutating entries of a stored corpus. A fresh run takes the place of one that is due.
-    From(usize, usize),
     /// As a branch of a run of programs, at the moment of this state.
     Branch(u64, Lineage),
-    /// As the trial of crash sites with this index. Only stored hunts have it.
-    Trial(usize),
     Sites(SiteRun),
-    /// As one pattern. Only stored hunts have it.
-    Pattern(PatternTrial),
     Patterns(Vec<PatternTrial>),
     Requests(RequestRun),
     Race(RaceTrial),
@@ -32,7 +26,6 @@ pub(crate) enum RunOrigin {
 impl RunOrigin {
     pub(super) fn patterns(&self) -> &[PatternTrial] {
         match self {
-            RunOrigin::Pattern(trial) => std::slice::from_ref(trial),
             RunOrigin::Patterns(trials) => trials,
             _ => &[],
         }
@@ -41,7 +34,7 @@ impl RunOrigin {
     /// Returns how likely it is that a failure of such a run needs all of its classes of fault.
     pub(super) fn certainty(&self) -> Certainty {
         let trials = match self {
-            RunOrigin::Trial(_) | RunOrigin::Race(_) => 1,
+            RunOrigin::Race(_) => 1,
             RunOrigin::Sites(run) => run.trials().len(),
             RunOrigin::Requests(run) => run.sites().len(),
             _ => self.patterns().len(),

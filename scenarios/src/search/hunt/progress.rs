@@ -121,6 +121,20 @@ impl Lane {
         run_time: Option<Duration>,
         coverage: &mut Coverage,
     ) {
+        let runs = self.remaining_runs(shard);
+        if runs > 0 {
+            let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
+            let time =
+                time.map_or(String::new(), |time| format!(" ({})", shown((time.as_secs() + 1).next_multiple_of(10))));
+            let remedy = format!("repeat the command with a budget for about {}{time}", counted(runs, "more run"));
+            let list = self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard);
+            let reason = match (self.races.pending(shard).count(), list) {
+                (1.., _) => "the remaining races and faults",
+                (0, 1..) => "the remaining patterns and crash sites",
+                (0, 0) => "the remaining lost responses",
+            };
+            Remark::decisive_gap("unfinished-list", reason, &remedy).add_to(coverage);
+        }
         let mut add =
             |class, kind, reason: &str, remedy: &str| Remark::new(class, kind, reason, remedy).add_to(coverage);
         if !self.patterns.is_empty() {
@@ -129,7 +143,6 @@ impl Lane {
         if let Some(text) = self.site_progress(scenario) {
             add(RemarkClass::Checked, "crash-sites", &text, "");
         }
-        let list = self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard);
         if !self.requests.is_empty() {
             add(RemarkClass::Checked, "requests", &self.requests.progress(), "");
         }
@@ -139,24 +152,6 @@ impl Lane {
         let (routes, columns) = races::ignored(&scenario.config);
         for (what, names) in self.races.masked([routes, columns].concat()) {
             add(RemarkClass::Gap, "masked-data", &format!("races in {what}"), &format!("these are {names}"));
-        }
-        let races = self.races.pending(shard).count() as u64;
-        let runs = self.remaining_runs(shard);
-        if runs > 0 {
-            let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
-            let time =
-                time.map_or(String::new(), |time| format!(" ({})", shown((time.as_secs() + 1).next_multiple_of(10))));
-            let remedy = format!("repeat the command with a budget for about {}{time}", counted(runs, "more run"));
-            add(
-                RemarkClass::Gap,
-                "unfinished-list",
-                match (races, list) {
-                    (1.., _) => "the remaining races and faults",
-                    (0, 1..) => "the remaining patterns and crash sites",
-                    (0, 0) => "the remaining lost responses",
-                },
-                &remedy,
-            );
         }
         if let Some(longest) = self.patterns.longest_outage() {
             let reason = match scenario.longest_outage(longest).map(Duration::from) {

@@ -83,7 +83,7 @@ impl Lane {
         let mut coverage = self.coverage.clone();
         if self.runs == 0 {
             let remedy = "resume the hunt with a larger budget";
-            Remark::new(RemarkClass::Gap, Remark::NO_RUNS, "no run has ended", remedy).add_to(&mut coverage);
+            Remark::decisive_gap("no-runs", "no run has ended", remedy).add_to(&mut coverage);
         }
         let is_generated = scenario.strategy != Strategy::File;
         let bounds =

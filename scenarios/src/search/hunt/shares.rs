@@ -21,10 +21,10 @@ impl Shares {
 
     pub(super) fn add(&mut self, origin: &RunOrigin, cost: u64) {
         let source = match origin {
-            RunOrigin::Pattern(_) | RunOrigin::Patterns(_) => 0,
-            RunOrigin::Trial(_) | RunOrigin::Sites(_) => 1,
+            RunOrigin::Patterns(_) => 0,
+            RunOrigin::Sites(_) => 1,
             RunOrigin::Requests(_) | RunOrigin::Race(_) => 2,
-            RunOrigin::Anew | RunOrigin::From(..) | RunOrigin::Without(_) => 3,
+            RunOrigin::Anew | RunOrigin::Without(_) => 3,
             RunOrigin::Branch(..) => 4,
         };
         self.costs[source] = self.costs[source].saturating_add(cost);

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports::{Excess, NeededFaults, Split};
+use shaketable_reports::{Excess, NeededFaults, Notice, Split};
 use shaketable_sim::run::Coverage;
 use shaketable_verdicts::classes::{Classes, Needs, Tally};
 
@@ -15,7 +15,6 @@ use super::races::RaceList;
 use super::requests::RequestList;
 use super::shares::Shares;
 use super::sites::SitePass;
-use super::trail::SavedCorpus;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::first_runs::FirstRuns;
@@ -88,15 +87,14 @@ pub(crate) struct Lane {
     /// The coverage of all runs.
     pub(crate) coverage: Coverage,
     /// Runs with more faults than the protocol tolerates.
-    pub(crate) exceeded: Option<Doubt>,
+    pub(crate) exceeded: Option<Notice>,
     /// The first of those in which a stated fault has broken a property.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) excess: Option<Excess>,
     /// Runs that exhausted a budget.
-    pub(crate) inconclusive: Option<Doubt>,
+    pub(crate) inconclusive: Option<Notice>,
     /// Runs that differed when they were repeated.
     pub(crate) wavering: Option<Nondeterminism>,
-    pub(crate) trail: SavedCorpus,
     /// The moments to branch at, in a guided hunt of programs.
     #[serde(default, skip_serializing_if = "Archive::is_empty")]
     pub(super) archive: Archive,
@@ -137,7 +135,7 @@ fn has_no_needs(needs: &Needs) -> bool {
 impl Lane {
     /// Returns the growth of coverage in a guided hunt: numbers of runs, and of states until then.
     pub(crate) fn growth(&self) -> Vec<(u64, u64)> {
-        if self.archive.is_empty() { self.trail.growth() } else { self.archive.growth() }
+        self.archive.growth()
     }
 
     pub(super) fn add_pairs(&mut self, pairs: Vec<(String, String)>) {
@@ -147,27 +145,6 @@ impl Lane {
             }
         }
     }
-
-    /// Returns whether everything that an origin refers to exists.
-    fn can_make(&self, made: &RunOrigin) -> bool {
-        match *made {
-            RunOrigin::Anew | RunOrigin::Without(_) | RunOrigin::Branch(..) | RunOrigin::Race(_) => true,
-            RunOrigin::Sites(_) | RunOrigin::Pattern(_) | RunOrigin::Patterns(_) | RunOrigin::Requests(_) => true,
-            RunOrigin::From(one, other) => one.max(other) < self.trail.len(),
-            RunOrigin::Trial(index) => self.sites.stored_run(index).is_some(),
-        }
-    }
-}
-
-/// Runs without a conclusive verdict.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) struct Doubt {
-    /// Number of runs.
-    pub(crate) runs: u64,
-    /// The seed of the first.
-    pub(crate) first: u64,
-    /// The reason.
-    pub(crate) why: String,
 }
 
 /// Runs that differed when they were repeated.
@@ -321,19 +298,13 @@ impl State {
     /// refers to exists, and its counts are plausible.
     pub(super) fn is_sound(&self, scenarios: usize) -> bool {
         let counted = |lane: &Lane| {
-            let kinds = lane.coverage.kinds.values().flat_map(|kind| [kind.struck, kind.acted]);
-            let covered = lane.coverage.named().into_iter().map(|(_, number)| number).chain(kinds);
-            let own = [lane.runs, lane.skipped, lane.finding, lane.charge, lane.completed];
-            own.into_iter().chain(covered).chain(lane.coverage.milestones.values().copied()).all(|count| count < MOST)
-        };
-        let can_be_made = |due: &DueRun| match (self.lanes.get(due.lane), &due.made) {
-            (Some(lane), Some(made)) => lane.can_make(made),
-            (lane, _) => lane.is_some(),
+            let own =
+                [lane.runs, lane.skipped, lane.finding, lane.charge, lane.completed, lane.coverage.largest_count()];
+            own.into_iter().chain(lane.branches.iter().map(|(at, _)| *at)).all(|count| count < MOST)
         };
         self.lanes.len() == scenarios
-            && self.lanes.iter().all(|lane| counted(lane) && lane.trail.is_sound())
-            && self.lanes.iter().all(|lane| lane.branches.iter().all(|(at, made)| *at < MOST && lane.can_make(made)))
-            && self.rest.iter().all(|due| due.place < MOST && can_be_made(due))
+            && self.lanes.iter().all(counted)
+            && self.rest.iter().all(|due| due.place < MOST && due.lane < scenarios)
             && self.finds.is_sorted_by(|one, next| {
                 one.key() < next.key() || (one.key() == next.key() && one.kept.evidence != next.kept.evidence)
             })

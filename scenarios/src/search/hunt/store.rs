@@ -18,6 +18,7 @@ use crate::output::atomic_file::{remove_leftovers, write_atomic};
 use crate::output::destination::{create_folder, require_regular};
 use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::scenario::Scenario;
+use crate::stored;
 use crate::sweep::shards::{Executable, Probe, Shard};
 
 /// The name of the state file.
@@ -35,8 +36,7 @@ pub(crate) struct Identity {
     pub(crate) strategy: String,
     /// Each scenario, with the digest of its text.
     scenarios: Vec<(String, String)>,
-    /// The executable. Another one continues with the cases, but not with the counts. Older states
-    /// have none.
+    /// The executable. Another one continues with the cases, but not with the counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) executable: Option<Executable>,
     /// Its results for one run of each protocol.
@@ -262,7 +262,7 @@ pub(super) fn read(text: &str, identity: &Identity) -> Result<Record, String> {
 /// Reads the state file of any hunt.
 pub(super) fn parse(text: &str) -> Result<Record, String> {
     let damaged = || "the file is corrupt".to_owned();
-    let whole: Value = text.parse().map_err(|_| damaged())?;
+    let mut whole: Value = text.parse().map_err(|_| damaged())?;
     match whole["version"].as_u64() {
         Some(VERSION) => {}
         Some(other) => return Err(format!("its format version is {other}, expected {VERSION}")),
@@ -272,6 +272,8 @@ pub(super) fn parse(text: &str) -> Result<Record, String> {
     if whole["digest"].as_str() != Some(&format!("{:016x}", digest_of(&body.to_string()))) {
         return Err(damaged());
     }
+    let body = &mut whole["body"];
+    stored::hunt::upgrade(body).ok_or_else(damaged)?;
     // Going through text reuses the deserializers that are compiled for shard files.
     let record: Record = serde_json::from_str(&body.to_string()).map_err(|_| damaged())?;
     if !record.state.is_sound(record.hunt.scenarios.len()) {

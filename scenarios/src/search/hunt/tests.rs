@@ -207,7 +207,7 @@ fn a_round_that_is_cut_short_is_not_done_again() {
 fn what_cannot_be_judged_is_neither_found_nor_passed() {
     let folder = Folder::new("hunt-doubts");
     let lane = hunt_in(&folder.0, &several(), 400, 2).lanes.remove(3);
-    let doubt = |doubt: Option<Doubt>| doubt.map(|doubt| (doubt.runs, doubt.first, doubt.why));
+    let doubt = |doubt: Option<shaketable_reports::Notice>| doubt.map(|doubt| (doubt.seeds, doubt.first, doubt.why));
     assert_eq!((lane.runs, lane.finding, lane.completed), (96, 1, 10 * (96 - 4)));
     assert_eq!(doubt(lane.inconclusive), Some((1, 39, "told so".to_owned())));
     assert_eq!(doubt(lane.exceeded), Some((2, 50, "told so".to_owned())));

@@ -1,7 +1,7 @@
 //! Translates between runs, the states of trials, and their names in reports.
 
 use shaketable_sim::history::Outcome;
-use shaketable_sim::protocol::internal::{EvidenceCounter, TO_REVIEW};
+use shaketable_sim::protocol::internal::TO_REVIEW;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::Instant;
 use shaketable_verdicts::Evidence;
@@ -38,8 +38,8 @@ impl TrialRun<'_> {
     /// Returns the observation for a run that has not passed all of its checks. The `ignored`
     /// properties fail even without faults.
     pub(super) fn failure(self, ignored: &[String]) -> Option<Observation> {
-        let count = |counter: EvidenceCounter| counter.get(&self.run.coverage);
-        let is_complete = count(EvidenceCounter::FinalChecksCompleted) >= count(EvidenceCounter::HasFinalChecks);
+        let evidence = &self.run.coverage.evidence;
+        let is_complete = evidence.final_checks_completed >= evidence.has_final_checks;
         match &self.run.verdict {
             Verdict::Violation(violation) if violation.signature() == TO_REVIEW => Some(Observation::Saved),
             Verdict::Violation(_) => Some(Observation::Failed),
@@ -57,7 +57,7 @@ impl TrialRun<'_> {
             return RequestReport::of(self.diagnosis).is_some_and(|report| !report.cleared.is_empty());
         }
         let mut later = self.run.history.iter().filter(|operation| operation.invoked.at >= since);
-        EvidenceCounter::FinalChecksCompleted.get(&self.run.coverage) > 0
+        self.run.coverage.evidence.final_checks_completed > 0
             || self.diagnosis.evaluations.iter().any(|(_, at)| *at > since)
             || match self.scenario.runtime.driver() {
                 Driver::Clients => later.any(|operation| matches!(operation.outcome, Outcome::Ok { .. })),

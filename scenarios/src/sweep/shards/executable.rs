@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 /// The size and the checksum of an executable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(Default))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Executable {
     bytes: u64,

@@ -23,8 +23,14 @@ fn with_correct_digests(text: &str) -> Option<String> {
     let (head, rest) = body.split_once('\n')?;
     let mut head: Value = serde_json::from_str(head).ok()?;
     let parts: Vec<Part> = rest.lines().map(serde_json::from_str).collect::<Result<_, _>>().ok()?;
-    let sweep =
-        Sheet { shard: "1/1".parse().ok()?, executable: None, probes: Vec::new(), systems: Vec::new(), parts }.sweep();
+    let sweep = Sheet {
+        shard: "1/1".parse().ok()?,
+        executable: super::Executable::default(),
+        probes: Vec::new(),
+        systems: Vec::new(),
+        parts,
+    }
+    .sweep();
     head.as_object_mut()?.insert("sweep".to_owned(), json!(format!("{sweep:016x}")));
     let body = format!("{head}\n{rest}");
     let end = json!({ "end": format!("{:016x}", digest_of(&body)) });

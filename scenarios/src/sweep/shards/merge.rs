@@ -7,7 +7,6 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 
 use super::{Probe, Shard, Sheet};
-use crate::execution::host_limits;
 use crate::runtime::identity::SystemIdentity;
 use crate::sweep::counts::{Counts, Part};
 
@@ -49,7 +48,7 @@ pub(crate) fn merge(read: &[Read]) -> Result<Vec<Part>, Refusal> {
         same_build(first, next)?;
         let known = shards.get_or_insert_with(next.1.shard, || next);
         if known.1.parts != next.1.parts {
-            let is_limited = |part: &Part| host_limits::were_reached(&part.counts.coverage);
+            let is_limited = |part: &Part| part.counts.coverage.evidence.host_limit;
             if known
                 .1
                 .parts

@@ -19,12 +19,12 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::sorted::Set;
 
 use super::{Executable, Shard};
-use crate::execution::host_limits;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::executions::Purpose;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Scenario, Strategy};
+use crate::stored;
 use crate::sweep::counts::Part;
 use crate::sweep::{VERSION, hex};
 
@@ -39,8 +39,8 @@ const LIMITED: u64 = 0;
 pub(crate) struct Sheet {
     /// The shard.
     pub(crate) shard: Shard,
-    /// The executable that has run it. Older shards have none.
-    pub(crate) executable: Option<Executable>,
+    /// The executable that has run it.
+    pub(crate) executable: Executable,
     /// The results of seeds that every shard runs.
     pub(crate) probes: Vec<Probe>,
     /// The tested system of each scenario. Empty if none runs programs.
@@ -102,7 +102,7 @@ impl Probe {
 
 fn digest(scenario: &Scenario, seed: Seed) -> Option<u64> {
     let run = unlimited(Runner::UNLIMITED.outcome(Subject::own(scenario), seed, Purpose::Setup)).run;
-    (!host_limits::were_reached(&run.coverage)).then_some(run.digest)
+    (!run.coverage.evidence.host_limit).then_some(run.digest)
 }
 
 /// Restarts make the generated faults of programs expensive, so their plan stands in for them.
@@ -129,8 +129,7 @@ struct Head {
     shard: u32,
     of: NonZeroU32,
     scenarios: u64,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    executable: Option<Executable>,
+    executable: Executable,
     probes: Vec<Probe>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     systems: Vec<SystemIdentity>,
@@ -205,7 +204,10 @@ impl Sheet {
             )));
         }
         let body = verified_body(text).ok_or(Flaw::Damaged)?;
-        let sheet = Sheet::read(body).filter(|sheet| sheet.render() == text);
+        let sheet = match stored::shard::upgrade(body) {
+            Some(upgraded) => Sheet::read(&upgraded),
+            None => Sheet::read(body).filter(|sheet| sheet.render() == text),
+        };
         sheet.ok_or_else(|| Flaw::Foreign("it was written by a different build of this tool".to_owned()))
     }
 
@@ -216,7 +218,7 @@ impl Sheet {
         let shard = Shard::new(head.shard, 1, head.of).ok()?;
         let sheet = Sheet { shard, executable: head.executable, probes: head.probes, systems: head.systems, parts };
         let plausible = sheet.parts.iter().all(|part| part.counts.are_plausible());
-        (plausible && sheet.sweep() == head.sweep && sheet.parts.len() as u64 == head.scenarios).then_some(sheet)
+        (plausible && sheet.parts.len() as u64 == head.scenarios).then_some(sheet)
     }
 }
 

@@ -77,7 +77,7 @@ pub(super) fn sheet(scenarios: &[Scenario], choice: &Choice, shard: Shard, threa
     let never = AtomicBool::new(false);
     let swept = count(&tasks, NonZeroUsize::new(threads).unwrap(), &never, &mut cases, |_| {});
     assert_eq!((swept.done.left, cases.troubles.as_slice()), (0, [].as_slice()));
-    Sheet { shard, executable: None, probes: probes(), systems: Vec::new(), parts: swept.parts }
+    Sheet { shard, executable: super::Executable::default(), probes: probes(), systems: Vec::new(), parts: swept.parts }
 }
 
 /// Writes the shards of a sweep and reads them back, each with its file name.

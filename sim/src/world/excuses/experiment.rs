@@ -16,7 +16,6 @@ use crate::param::Value;
 use crate::plan::Plan;
 use crate::plan::guarantee::{CONVERGENCE, EVENTUAL};
 use crate::run::{Run, Verdict, Violation};
-use crate::run_counts::RunsBy;
 use crate::spec::Spec;
 
 use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
@@ -53,7 +52,7 @@ impl Core<'_> {
             Verdict::Violation(violation) if excuse.is_some() => Some(violation.signature()),
             // The run has ended before the recovery bound, so the clients might still be served.
             Verdict::AssumptionExceeded(_) if is_stalled => {
-                RunsBy::UndecidedProperty.count("liveness/service", &mut run.coverage);
+                *run.coverage.evidence.undecided.of("liveness/service".to_owned()) += 1;
                 None
             }
             // The checks of a history give up only on the convergence of the replicas.
@@ -112,7 +111,7 @@ impl Core<'_> {
 impl<S: Spec> Attempt<S> {
     fn into_outcome(mut self) -> Outcome<S> {
         if let (Verdict::AssumptionExceeded(_), Some(broken)) = (&self.run.verdict, self.broken) {
-            RunsBy::BrokenProperty.count(&broken.signature, &mut self.run.coverage);
+            *self.run.coverage.evidence.broken.of(broken.signature.clone()) += 1;
             self.diagnosis.excused = Some(broken);
         }
         self.panic.map_or(Outcome { run: self.run, diagnosis: self.diagnosis }, |panic| panic::resume_unwind(panic))

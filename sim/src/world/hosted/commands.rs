@@ -1,7 +1,7 @@
 //! Runs test commands instead of clients: see [`crate::hosted_workload::CommandSchedule`].
 
 use crate::faults::hosted::Control;
-use crate::hosted_workload::{CommandStep, CommandView, TESTS_BEFORE_FAULTS};
+use crate::hosted_workload::{CommandStep, CommandView};
 use crate::id::{ClientId, NodeId};
 use crate::run::Verdict;
 use crate::time::{Instant, Span};
@@ -175,7 +175,7 @@ impl Core<'_> {
     fn count_early_end(&mut self) {
         let last_busy = self.test_commands().and_then(|commands| commands.last_busy);
         if last_busy.zip(self.injector.injected().first()).is_some_and(|(busy, fault)| busy + TICK <= fault.at) {
-            self.coverage.milestones.insert(TESTS_BEFORE_FAULTS.into(), 1);
+            self.coverage.tests_before_faults = Some(1);
         }
     }
 

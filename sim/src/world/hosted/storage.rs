@@ -11,9 +11,6 @@ use crate::world::excuses::LossCause;
 use crate::world::machine::DiskLoss;
 use crate::world::tracing::LossEffect;
 
-/// The counter of stalled threads.
-const PREEMPTIONS: &str = "preemptions";
-
 /// The number of power losses that a report lists, and of operations for each.
 const SHOWN_LOSSES: usize = 3;
 const SHOWN_OPERATIONS: usize = 6;
@@ -29,7 +26,7 @@ impl Core<'_> {
         storage.set_faults(&machine.troubles.iter().map(|trouble| trouble.what).collect::<Vec<_>>());
         let stalls = storage.set_preemption(machine.preemptions.last().map(|(_, how)| how));
         if let Some(&(fault, _)) = machine.preemptions.last() {
-            *self.coverage.milestones.entry(PREEMPTIONS.into()).or_default() += stalls;
+            *self.coverage.preemptions.get_or_insert(0) += stalls;
             (0..stalls).for_each(|_| self.injector.acted(fault));
         }
         self.coverage.syncs += counts.syncs;

@@ -8,17 +8,14 @@
 //! health check, which follows within a second, or a sixteenth of a long wait.
 
 use super::rule::{Party, Rule};
-use crate::evidence::{EvidenceCounter, Remark, RemarkClass};
 use crate::plan::Plan;
 use crate::plan::guarantee::CONVERGENCE;
 use crate::protocol::hosting::final_reads_start;
 use crate::queue::{Due, Rank};
+use crate::remark::{Remark, RemarkClass};
 use crate::run::Verdict;
 use crate::time::{Instant, Span};
 use crate::world::{Core, Event};
-
-/// The counter of extensions in the coverage.
-const EXTENSIONS: &str = "recovery-extensions";
 
 /// The shortest time by which the end of a run moves.
 const STEP: Span = Span::millis(20);
@@ -264,7 +261,7 @@ impl Core<'_> {
 
     pub(in crate::world) fn count_extension(&mut self) {
         self.recovery.is_extended = true;
-        *self.coverage.milestones.entry(EXTENSIONS.into()).or_default() += 1;
+        *self.coverage.recovery_extensions.get_or_insert(0) += 1;
     }
 
     /// Starts a round if more time may resolve a violation, and the bound allows that. Each round
@@ -334,7 +331,7 @@ impl Core<'_> {
         let is_unserved = healed.served == healed.at
             || has_only_reads
             || (!self.has_load() && [true, false].into_iter().any(ends_in_outage));
-        EvidenceCounter::RecoveryUnobserved.count_if(is_unserved || self.recovery.is_unobserved, &mut self.coverage);
+        self.coverage.evidence.recovery_unobserved += u64::from(is_unserved || self.recovery.is_unobserved);
         if self.recovery.is_unobserved {
             let reason = "the recovery bound in some runs, because no client repeated a failed request in time";
             let remedy = "use a workload that keeps sending reads and writes after the heal";

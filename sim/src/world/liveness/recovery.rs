@@ -4,10 +4,8 @@ use std::collections::BTreeSet;
 
 use super::healing::{Healed, describe_reachability, names};
 use super::rule::{Party, Rule};
-use crate::evidence::EvidenceCounter;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::node::{Cluster, Role, VoterSet};
-use crate::run_counts::RunsBy;
 use crate::time::{Instant, Span};
 use crate::view::Subject;
 use crate::wait::patience;
@@ -171,8 +169,8 @@ impl Core<'_> {
     pub(in crate::world) fn count_exemptions(&mut self) {
         let name = |endpoint: &Endpoint| self.with_node_names(&endpoint.to_string());
         let names = Vec::from_iter(self.healed.iter().flat_map(|healed| healed.exempt.iter().map(name)));
-        EvidenceCounter::HasExemption.count_if(!names.is_empty(), &mut self.coverage);
-        names.iter().for_each(|name| RunsBy::Exemption.count(name, &mut self.coverage));
+        self.coverage.evidence.has_exemption += u64::from(!names.is_empty());
+        names.iter().for_each(|name| *self.coverage.evidence.exempt.of(name.clone()) += 1);
     }
 
     /// Returns the two configurations of a requested membership change that is in progress, if all

@@ -2,7 +2,7 @@
 
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{EvidenceCounter, RemarkClass};
+use shaketable_sim::protocol::internal::RemarkClass;
 use shaketable_sim::run::{self, Coverage};
 use shaketable_verdicts::Step;
 use shaketable_verdicts::controls::Review;
@@ -117,7 +117,6 @@ impl Examination<'_> {
             Condition::ClockFault => {
                 const REMEDY: &str = "if the system needs a correct clock, set `relies-on-clock = true` in [program]";
                 let faults = self.outcome.diagnosis.clock_suspect.take()?.faults;
-                EvidenceCounter::NeedsClockFault.count_if(true, &mut self.outcome.run.coverage);
                 self.remark(RemarkClass::Advice, CLOCK_FAULT_ADVICE, "a failure needs a clock fault", REMEDY);
                 (
                     vec![format!("the same run passes without its clock faults: {faults}"), REMEDY.to_owned()],

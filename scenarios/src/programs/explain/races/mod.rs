@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use shaketable_reports::counted;
 use shaketable_sim::history::Outcome;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{self, Violation};
 use shaketable_verdicts::Step;
@@ -166,7 +166,7 @@ pub(super) fn judge(
         RaceReport { result, masks, is_hopeless: false, is_only_error: verdict == Verdict::NewError, first_read };
     // The overlap takes the place of a fault.
     let coverage = &mut run.outcome.run.coverage;
-    EvidenceCounter::FaultActed.count_if(report.result.has_passed() && coverage.faults_acted == 0, coverage);
+    coverage.evidence.fault_acted += u64::from(report.result.has_passed() && coverage.faults_acted == 0);
     Ok(report)
 }
 

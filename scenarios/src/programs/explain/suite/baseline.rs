@@ -86,11 +86,15 @@ impl Examination<'_> {
         plan
     }
 
+    fn prevent_pass(&mut self, kind: &str, reason: &str, remedy: &str) {
+        Remark::decisive_gap(kind, reason, remedy).add_to(&mut self.outcome.run.coverage);
+    }
+
     /// Reports tests that cannot be judged, which prevents a pass. A saved case is only about its
     /// own test.
     pub(super) fn report_exclusion(&mut self, kind: &str, reason: &str, remedy: &str) {
         if !self.run_control.is_saved_case {
-            self.remark(RemarkClass::Gap, kind, reason, remedy);
+            self.prevent_pass(kind, reason, remedy);
         }
     }
 
@@ -140,7 +144,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
             format!("the tests roll their transactions back, and never commit; the migrations have {migrations}");
         let remedy =
             "select tests that commit, such as Django's `TransactionTestCase`, or turn transactional tests off";
-        run.remark(RemarkClass::Gap, Remark::UNTESTED_SUITE, &reason, remedy);
+        run.prevent_pass(Remark::UNTESTED_SUITE, &reason, remedy);
     }
     Ok(RequestReport {
         sites,
@@ -214,7 +218,7 @@ fn describe_traffic(run: &mut Examination<'_>, observed: &Observed) {
     let has_shared_files = run.program.client.as_ref().is_some_and(|tests| !tests.container.mounts.is_empty());
     if !has_shared_files && routes.keys().all(|(caller, _)| caller.index() < nodes) {
         let remedy = "check that its filter selects a test; if it starts its own servers, declare them as services";
-        run.remark(RemarkClass::Gap, Remark::UNTESTED_SUITE, "the suite sends no request to a service", remedy);
+        run.prevent_pass(Remark::UNTESTED_SUITE, "the suite sends no request to a service", remedy);
     }
     if !routes.is_empty() && observed.requests.writes.is_empty() {
         let remedy = "select tests that change data";
@@ -222,6 +226,6 @@ fn describe_traffic(run: &mut Examination<'_>, observed: &Observed) {
     }
     if let omitted @ 1.. = observed.requests.omitted {
         let reason = format!("{} beyond the limit of a hunt", counted(omitted, "write"));
-        run.remark(RemarkClass::Gap, "unfinished-list", &reason, "select fewer tests");
+        run.prevent_pass("unfinished-list", &reason, "select fewer tests");
     }
 }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::node::Role;
-use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass, RemarkEffect};
 use shaketable_sim::time::{Instant, Span};
 
 use super::Guest;
@@ -231,7 +231,7 @@ impl Guest {
         let name = self.config.program.group_of(self.me.index(), self.config.nodes).name;
         let reason = format!("{name} {status}, and was restarted by its restart policy");
         let remedy = "if it should keep running, test it without that policy";
-        let remark = Remark::new(RemarkClass::Advice, Remark::RESTARTED_EXIT, &reason, remedy);
+        let remark = Remark::new(RemarkClass::Advice, "restarted-exit", &reason, remedy).with(RemarkEffect::Counted);
         io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
     }
 

@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use serde_json::Value;
 use shaketable_containers::compose::MIN_SECRET_BYTES;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass, Symptom};
+use shaketable_sim::protocol::internal::Symptom;
 use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::trace::json;
 
@@ -140,16 +140,12 @@ impl Redaction {
         self.mask_remarks(&mut run.coverage);
     }
 
-    /// A coverage counts each remark under a key that ends with its texts.
     fn mask_remarks(&self, coverage: &mut Coverage) {
-        use RemarkClass::{Advice, Checked, Gap, Review, Setup};
-        let classes = [Setup, Checked, Gap, Advice, Review].into_iter().filter(|_| !self.0.is_empty());
-        for Remark { reason, remedy, .. } in Vec::from_iter(classes.flat_map(|class| Remark::all(class, coverage))) {
-            let texts = format!("\t{reason}\t{remedy}");
-            for (key, count) in Vec::from_iter(coverage.milestones.extract_if(.., |key, _| key.ends_with(&texts))) {
-                let masked = key[..key.len() - texts.len()].to_owned() + &self.masked(&texts);
-                coverage.milestones.insert(masked.into(), count);
-            }
+        for (remark, count) in std::mem::take(&mut coverage.evidence.remarks).iter() {
+            let mut remark = remark.clone();
+            self.mask(&mut remark.reason);
+            self.mask(&mut remark.remedy);
+            *coverage.evidence.remarks.of(remark) += count;
         }
     }
 }

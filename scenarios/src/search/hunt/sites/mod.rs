@@ -161,11 +161,6 @@ impl SitePass {
         self.trials.all().is_empty()
     }
 
-    /// Returns the run of a trial that a released version has planned.
-    pub(super) fn stored_run(&self, index: usize) -> Option<SiteRun> {
-        self.trials.all().get(index).map(|(trial, _)| SiteRun::Alone(trial.run))
-    }
-
     /// Returns the trials that a shard has yet to run, in their order. Every shard needs the second
     /// listing, and no other knows the sites that it has discovered.
     fn pending(&self, shard: Shard) -> Vec<&(Trial, State)> {

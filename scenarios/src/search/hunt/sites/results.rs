@@ -3,7 +3,7 @@
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::protocol::internal::{EvidenceCounter, SiteKind, SiteVisit};
+use shaketable_sim::protocol::internal::{SiteKind, SiteVisit};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::{Instant, Span};
 use shaketable_verdicts::trials::{Observation, State};
@@ -38,7 +38,7 @@ impl<'a> Observed<'a> {
     fn result_of<'v>(self, fault: SiteFault, mut own_visits: impl Iterator<Item = &'v SiteVisit>) -> Observation {
         let has_obligation = fault == SiteFault::None
             || fault.is_disk_error()
-            || EvidenceCounter::ObligationChecked.get(&self.run.coverage) > 0
+            || self.run.coverage.evidence.obligation_checked > 0
             || own_visits.any(|visit| matches!(visit.site.kind, SiteKind::Commit | SiteKind::Change));
         observe(self.failure, true, has_obligation)
     }

@@ -187,10 +187,10 @@ impl<'a> Sources<'a> {
 
     pub(super) fn of(&self, origin: &RunOrigin) -> &'static dyn Source {
         match origin {
-            RunOrigin::Anew | RunOrigin::From(..) | RunOrigin::Without(_) => self.fresh,
+            RunOrigin::Anew | RunOrigin::Without(_) => self.fresh,
             RunOrigin::Branch(..) => &Branches,
-            RunOrigin::Trial(_) | RunOrigin::Sites(_) => &Trials::All,
-            RunOrigin::Pattern(_) | RunOrigin::Patterns(_) => &Patterns,
+            RunOrigin::Sites(_) => &Trials::All,
+            RunOrigin::Patterns(_) => &Patterns,
             RunOrigin::Requests(_) => &Requests,
             RunOrigin::Race(_) => &Races,
         }

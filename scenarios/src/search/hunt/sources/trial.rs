@@ -22,20 +22,16 @@ pub(super) enum Trials {
     All,
 }
 
-fn site_run<'a>(lane: &Lane, origin: &'a RunOrigin) -> Option<Cow<'a, SiteRun>> {
-    match origin {
-        RunOrigin::Sites(run) => Some(Cow::Borrowed(run)),
-        RunOrigin::Trial(index) => lane.sites.stored_run(*index).map(Cow::Owned),
-        _ => None,
-    }
+fn site_run(origin: &RunOrigin) -> Option<&SiteRun> {
+    if let RunOrigin::Sites(run) = origin { Some(run) } else { None }
 }
 
 impl Source for Trials {
     fn extend(&self, sources: &Sources<'_>, lane: &Lane, turn: &mut Vec<RunOrigin>, count: usize) {
         for _ in 0..count {
-            let earlier: Vec<_> = turn.iter().filter_map(|origin| site_run(lane, origin)).collect();
+            let earlier: Vec<_> = turn.iter().filter_map(site_run).collect();
             let taken: Vec<SiteTrial> = earlier.iter().flat_map(|run| run.trials()).collect();
-            let series = earlier.iter().rev().take_while(|run| matches!(run.as_ref(), SiteRun::Alone(_))).count();
+            let series = earlier.iter().rev().take_while(|run| matches!(run, SiteRun::Alone(_))).count();
             let preference = match self {
                 Trials::Urgent => Preference::Urgent,
                 Trials::All if series >= LONGEST_SERIES => Preference::Packable,
@@ -54,7 +50,7 @@ impl Source for Trials {
         place: u64,
         origin: &RunOrigin,
     ) -> (Cow<'a, Scenario>, Seed) {
-        let made = site_run(lane, origin).and_then(|run| match &*run {
+        let made = site_run(origin).and_then(|run| match run {
             SiteRun::Alone(trial) => Some((sources.hunted.site_trial(*trial)?, list_seed(sources.base))),
             SiteRun::Packed(pack) => Some((sources.hunted.packed_run(pack)?, varied_seed(sources.base, place))),
         });
@@ -65,12 +61,12 @@ impl Source for Trials {
     }
 
     fn describe(&self, sources: &Sources<'_>, lane: &Lane, counted: &Counted<'_>) -> Option<String> {
-        lane.sites.describe(sources.hunted, &*site_run(lane, counted.origin)?, counted.trial_run())
+        lane.sites.describe(sources.hunted, site_run(counted.origin)?, counted.trial_run())
     }
 
     fn learn(&self, sources: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {
-        if let Some(planned) = site_run(lane, counted.origin) {
-            lane.sites.record(sources.hunted, &planned, counted.trial_run());
+        if let Some(planned) = site_run(counted.origin) {
+            lane.sites.record(sources.hunted, planned, counted.trial_run());
         }
     }
 }
