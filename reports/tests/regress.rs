@@ -75,7 +75,7 @@ fn bad() -> Vec<Case> {
         case("elsewhere", Verdict::Pass, Expects::Violation, by_meaning(&met_nothing)),
         case("back", fails("election-safety"), Expects::Pass, by_meaning(&[])),
         case("other", fails("log-matching"), Expects::Violation, by_meaning(&[])),
-        case("undecided", Verdict::Inconclusive("out of states".to_owned()), Expects::Violation, by_meaning(&[])),
+        case("undecided", Verdict::inconclusive("out of states"), Expects::Violation, by_meaning(&[])),
     ]
 }
 

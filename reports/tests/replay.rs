@@ -106,7 +106,7 @@ fn a_run_by_itself_tells_its_verdict() {
     assert_snapshot!(report(&failing));
     assert_eq!(judged(&run(Verdict::Pass)), (Judgement::Alone, 0));
     assert_eq!(last_line(&run(Verdict::Pass)), "pass");
-    assert_eq!(run(Verdict::Inconclusive("too long".to_owned())).exit().code(), 3);
+    assert_eq!(run(Verdict::inconclusive("too long")).exit().code(), 3);
     assert_eq!(run(Verdict::AssumptionExceeded("no quorum".to_owned())).exit().code(), 4);
 }
 
@@ -177,7 +177,7 @@ fn a_case_that_took_another_way_says_where_it_parted() {
 
 #[test]
 fn a_case_that_cannot_be_decided_is_neither_fixed_nor_failing() {
-    let replay = Replayed { recorded: Some(other()), ..run(Verdict::Inconclusive("too long".to_owned())) };
+    let replay = Replayed { recorded: Some(other()), ..run(Verdict::inconclusive("too long")) };
     assert_eq!(judged(&replay), (Judgement::Undecided, 3));
 }
 

@@ -1,9 +1,6 @@
-//! The internal result of a run.
-//!
-//! [`Run`] and [`Verdict`] are released, and cannot gain fields or variants. The types here can.
+//! The details of a run that sweeps and searches act on.
 
 use std::any::Any;
-use std::fmt;
 use std::sync::Arc;
 
 use crate::availability::Waits;
@@ -13,24 +10,11 @@ use crate::id::NodeId;
 use crate::plan::Plan;
 use crate::protocol::crash_site::SiteVisit;
 use crate::protocol::programs::{CleanExit, Symptom};
-use crate::run::{Run, Verdict};
-use crate::spec::Spec;
 use crate::time::Instant;
 
-/// A run with the typed details of its verdict.
-#[derive(Clone)]
-pub struct Outcome<S: Spec> {
-    /// The public result.
-    pub run: Run<S>,
-    /// The details that sweeps and searches act on.
-    pub diagnosis: Diagnosis,
-}
-
-/// The details of a verdict that [`Verdict`] states only in prose.
+/// What a run has shown besides its verdict.
 #[derive(Clone, Debug, Default)]
 pub struct Diagnosis {
-    /// Why an inconclusive run was aborted. `None` if it was complete, and a check was undecided.
-    pub abort: Option<Abort>,
     /// Whether a required milestone was never reached, which has aborted the run or may explain
     /// its violation. A run without faults tells a misconfigured scenario from a bug.
     pub missed_requirement: bool,
@@ -57,7 +41,7 @@ pub struct Diagnosis {
     pub clock_suspect: Option<Box<ClockSuspect>>,
     /// How often the simulator has repeated the run because a fault may exceed the fault model.
     pub repetitions: u64,
-    /// The waits of the clients. `None` for a custom [`Runner`](crate::protocol::Runner).
+    /// The waits of the clients.
     pub waits: Option<Arc<Waits>>,
     /// The figures, if the plan has columns or bounds.
     pub figures: Option<Arc<Figures>>,
@@ -113,91 +97,10 @@ pub struct ClockSuspect {
 /// The first occurrence of a state in a run of programs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sighting {
-    /// The digest in [`Run::states`].
+    /// The digest in [`Run::states`](crate::run::Run::states).
     pub state: u64,
     /// The simulated time.
     pub at: Instant,
     /// The machine of a node or a client; `None` for a state of the whole cluster.
     pub machine: Option<NodeId>,
-}
-
-/// The reason for which a run was aborted. It displays as the first words of the verdict's message.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Abort {
-    /// A program needs an unsupported feature, or its scenario is misconfigured.
-    CannotSimulate,
-    /// The run exceeded `memory-mib` or the process's memory limit.
-    OutOfMemory,
-    /// The nodes exceeded `storm`.
-    MessageStorm,
-    /// The pending events or bytes exceeded `pending`.
-    PendingLimit,
-    /// The run reached `events`.
-    EventLimit,
-}
-
-impl Abort {
-    /// Returns whether the run exceeded one of its `[limits]`.
-    pub fn exceeds_limits(self) -> bool {
-        self != Abort::CannotSimulate
-    }
-
-    /// Returns whether a sweep skips the remaining seeds, because each would waste as much time.
-    pub fn is_final(self) -> bool {
-        matches!(self, Abort::CannotSimulate | Abort::OutOfMemory | Abort::MessageStorm)
-    }
-
-    /// Recovers the reason from a released type or a stored file, which have only the message.
-    pub fn from_released(message: &str) -> Option<Abort> {
-        [Abort::CannotSimulate, Abort::OutOfMemory, Abort::MessageStorm, Abort::PendingLimit, Abort::EventLimit]
-            .into_iter()
-            .find(|abort| message.starts_with(abort.prefix()))
-    }
-
-    /// These words are part of the formats of shards and hunt states.
-    fn prefix(self) -> &'static str {
-        match self {
-            Abort::CannotSimulate => "cannot simulate",
-            Abort::OutOfMemory => "out of memory",
-            Abort::MessageStorm => "message storm",
-            Abort::PendingLimit => "more than",
-            Abort::EventLimit => "the run reached the limit of",
-        }
-    }
-}
-
-impl fmt::Display for Abort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.prefix())
-    }
-}
-
-/// Converts the result of a custom [`Runner`](crate::protocol::Runner).
-impl<S: Spec> From<Run<S>> for Outcome<S> {
-    fn from(run: Run<S>) -> Outcome<S> {
-        let abort =
-            if let Verdict::Inconclusive(message) = &run.verdict { Abort::from_released(message) } else { None };
-        Outcome { run, diagnosis: Diagnosis { abort, ..Diagnosis::default() } }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn stored_messages_keep_their_reason() {
-        let stored = [
-            ("cannot simulate n1: unsupported system call", Some(Abort::CannotSimulate)),
-            ("out of memory in event 7", Some(Abort::OutOfMemory)),
-            ("message storm", Some(Abort::MessageStorm)),
-            ("more than 1000000 events were pending", Some(Abort::PendingLimit)),
-            ("the run reached the limit of 5000 events", Some(Abort::EventLimit)),
-            ("convergence needs two healthy replicas after the heal", None),
-        ];
-        for (message, abort) in stored {
-            assert_eq!(Abort::from_released(message), abort, "{message}");
-        }
-    }
 }

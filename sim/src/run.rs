@@ -2,12 +2,13 @@
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::check::invariant::ConflictingEvent;
 use crate::faults::InjectedFault;
 use crate::history::History;
 use crate::id::{Endpoint, OpId};
+use crate::outcome::Diagnosis;
 use crate::rng::Seed;
 use crate::spec::Spec;
 use crate::time::Instant;
@@ -42,6 +43,8 @@ pub struct Run<S: Spec> {
     pub coverage: Coverage,
     /// The history of the clients.
     pub history: History<S>,
+    /// The details that sweeps and searches act on.
+    pub diagnosis: Diagnosis,
 }
 
 /// The digest after some number of events.
@@ -81,8 +84,77 @@ pub enum Verdict {
     /// The faults exceeded what the protocol claims to tolerate, as this text shows: nothing
     /// follows about the protocol.
     AssumptionExceeded(String),
-    /// A budget ran out, as this text says: nothing follows at all.
-    Inconclusive(String),
+    /// The run or a check could not be completed: nothing follows at all.
+    Inconclusive(Indecision),
+}
+
+impl Verdict {
+    /// Returns the verdict on a complete run that a check could not decide.
+    pub fn inconclusive(why: impl Into<String>) -> Verdict {
+        Verdict::Inconclusive(Indecision { why: why.into(), abort: None })
+    }
+
+    /// Returns the verdict on a run that was aborted.
+    pub fn aborted(abort: Abort, why: impl Into<String>) -> Verdict {
+        Verdict::Inconclusive(Indecision { why: why.into(), abort: Some(abort) })
+    }
+
+    /// Returns why the run was aborted, if it was.
+    pub fn abort(&self) -> Option<Abort> {
+        if let Verdict::Inconclusive(indecision) = self { indecision.abort } else { None }
+    }
+}
+
+/// Why a run is inconclusive. JSON has only the explanation.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(transparent)]
+#[non_exhaustive]
+pub struct Indecision {
+    /// The explanation for people.
+    pub why: String,
+    /// Why the run was aborted. `None` if it was complete, and a check was undecided.
+    #[serde(skip)]
+    pub abort: Option<Abort>,
+}
+
+/// The reason for which a run was aborted. It displays as the start of an explanation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Abort {
+    /// A program needs an unsupported feature, or its scenario is misconfigured.
+    CannotSimulate,
+    /// The run exceeded `memory-mib` or the process's memory limit.
+    OutOfMemory,
+    /// The nodes exceeded `storm`.
+    MessageStorm,
+    /// The pending events or bytes exceeded `pending`.
+    PendingLimit,
+    /// The run reached `events`.
+    EventLimit,
+}
+
+impl Abort {
+    /// Returns whether the run exceeded one of its `[limits]`.
+    pub fn exceeds_limits(self) -> bool {
+        self != Abort::CannotSimulate
+    }
+
+    /// Returns whether a sweep skips the remaining seeds, because each would waste as much time.
+    pub fn is_final(self) -> bool {
+        matches!(self, Abort::CannotSimulate | Abort::OutOfMemory | Abort::MessageStorm)
+    }
+}
+
+impl fmt::Display for Abort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Abort::CannotSimulate => "cannot simulate",
+            Abort::OutOfMemory => "out of memory",
+            Abort::MessageStorm => "message storm",
+            Abort::PendingLimit => "more than",
+            Abort::EventLimit => "the run reached the limit of",
+        })
+    }
 }
 
 /// A check that failed.
@@ -142,7 +214,7 @@ impl fmt::Display for Verdict {
             Verdict::Pass => f.write_str("pass"),
             Verdict::Violation(violation) => write!(f, "violation of {}", violation.signature()),
             Verdict::AssumptionExceeded(proof) => write!(f, "assumption exceeded: {proof}"),
-            Verdict::Inconclusive(budget) => write!(f, "inconclusive: {budget}"),
+            Verdict::Inconclusive(Indecision { why, .. }) => write!(f, "inconclusive: {why}"),
         }
     }
 }

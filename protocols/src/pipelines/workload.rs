@@ -102,7 +102,7 @@ impl Workload<Topic> for Clients {
         if self.0.odds("transactions") == Ppm::ZERO && has_only_unobserved_sends(history) {
             let why =
                 "nothing was tested: with `acks = 0` and no transactions, only polls observe records, and none did";
-            return Some(Verdict::Inconclusive(why.to_owned()));
+            return Some(Verdict::inconclusive(why));
         }
         is_consistent(history).then_some(Verdict::Pass)
     }

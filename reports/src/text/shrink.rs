@@ -1,6 +1,6 @@
 //! The result of `shrink` for a terminal.
 
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Indecision, Verdict};
 
 use super::report_block::Block;
 use crate::cause::faults::without_defaults;
@@ -49,7 +49,7 @@ fn right(verdict: &Verdict) -> String {
                 violation.signature()
             )
         }
-        Verdict::AssumptionExceeded(why) | Verdict::Inconclusive(why) => {
+        Verdict::AssumptionExceeded(why) | Verdict::Inconclusive(Indecision { why, .. }) => {
             format!("the reference implementation is inconclusive: {why}")
         }
     }

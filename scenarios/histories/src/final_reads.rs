@@ -60,7 +60,7 @@ pub(super) fn check(history: &History<AnyService>, plan: &Plan) -> Verdict {
     }
     match compared {
         true => Verdict::Pass,
-        false => Verdict::Inconclusive(format!(
+        false => Verdict::inconclusive(format!(
             "convergence was not checked: no key was read at two nodes after {}; increase `duration`",
             quiet + heal.within
         )),

@@ -46,13 +46,13 @@ pub fn check_level(history: &History<AnyService>, plan: &Plan) -> Verdict {
     }
     let (found, lines) = match findings(history, plan) {
         Ok(found) => found,
-        Err(why) => return Verdict::Inconclusive(format!("`{property}` cannot be checked: {why}")),
+        Err(why) => return Verdict::inconclusive(format!("`{property}` cannot be checked: {why}")),
     };
     let operation = |act: &Act| Some(&history[lines.binary_search(&act.from.line).ok()?]);
     let (mut story, culprit, others): (Vec<String>, Option<&Act>, Vec<&Act>) = match found.decisive() {
         Judged::Holds { .. } => return Verdict::Pass,
         Judged::Undecided { why, .. } => {
-            return Verdict::Inconclusive(undecided(property, why, found.decisive().is_untested(), plan));
+            return Verdict::inconclusive(undecided(property, why, found.decisive().is_untested(), plan));
         }
         Judged::Violated(Evidence::Exclusion(found)) => {
             let pattern = found.pattern.map(|name| format!(" ({name})")).unwrap_or_default();

@@ -55,7 +55,7 @@ impl Variations<'_> {
         let precedes_faults = attempt.run.applied.is_empty() && self.recorded_faults() > 0;
         let is_renamed = || {
             has_signature(&attempt.run, &self.recorded.signature)
-                && attempt.cause.as_ref().is_some_and(|cause| self.is_renamed_cause(cause))
+                && attempt.cause().is_some_and(|cause| self.is_renamed_cause(cause))
         };
         (attempt.shows(&FailureKey::recorded(self.recorded)) || is_renamed()) && !(is_anonymous && precedes_faults)
     }
@@ -66,8 +66,8 @@ impl Variations<'_> {
             return Some(Observation::Reproduced);
         }
         // A shrunk scenario may be too small for a required milestone, whatever the build.
-        let is_too_small = attempt.missed_requirement && unshrunk::has_cuts(scenario, self.recorded);
-        if attempt.abort == Some(Abort::CannotSimulate) && !is_too_small {
+        let is_too_small = attempt.run.diagnosis.missed_requirement && unshrunk::has_cuts(scenario, self.recorded);
+        if attempt.run.verdict.abort() == Some(Abort::CannotSimulate) && !is_too_small {
             return Some(Observation::Aborted);
         }
         attempt.failure().map(|_| Observation::OtherFailure)

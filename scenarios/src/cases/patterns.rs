@@ -79,7 +79,7 @@ impl Variations<'_> {
         let affects_files = classes.suffices_for(Classes::RESTART) || classes.suffices_for(Classes::DISK);
         let listing = longer.site_listing().filter(|_| affects_files && self.fault_at_site().is_none());
         let calm = runner.outcome(Subject::own(listing.as_ref().unwrap_or(&hunted)), seed, Purpose::Variation)?;
-        let (events, duration) = (calm.run.coverage.events, calm.run.end.since(Instant::ZERO));
+        let (events, duration) = (calm.coverage.events, calm.end.since(Instant::ZERO));
 
         let mut patterns: Vec<Pattern> = Vec::new();
         for mut trial in hunted.pattern_list(&Profile { events, duration, writers: None, latencies: Vec::new() }, &[]) {
@@ -121,8 +121,8 @@ impl Variations<'_> {
         let (mut failing, mut tried) = (Vec::new(), 0);
         let work = |item: WorkItem| {
             let (name, scenario) = &patterns[item.place as usize];
-            let outcome = runner.outcome(Subject::own(scenario), self.seed(0), Purpose::Variation)?;
-            Ok(self.is_reproduced_by(&outcome.into()).then(|| name.clone()))
+            let run = runner.outcome(Subject::own(scenario), self.seed(0), Purpose::Variation)?;
+            Ok(self.is_reproduced_by(&run.into()).then(|| name.clone()))
         };
         runner.in_order(&[limit.min(patterns.len() as u64)], &AtomicBool::new(false), work, |_, name| {
             tried += 1;

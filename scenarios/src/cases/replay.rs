@@ -1,10 +1,8 @@
 //! Replays one seed, and compares a saved case with its record.
 
 use serde_json::Value;
-use std::sync::Arc;
 
 use shaketable_reports::{Expects, Faithful, Judgement, Left, Matches, Past, Replayed, Share};
-use shaketable_sim::protocol::internal::{DroppedCommand, Waits};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_verdicts::fix::{Conclusion, Replay};
@@ -27,13 +25,9 @@ use crate::trace::active_faults::faults_to_show;
 pub(crate) struct Comparison {
     pub(crate) replayed: Replayed,
     pub(crate) run: Run<AnyService>,
-    /// The cause of its violation.
-    pub(crate) cause: Option<Cause>,
     /// The scenario of `run`, unless that is the case itself: a variation that has failed, or a
     /// shrunk case with its recovery bound.
     pub(crate) found: Option<Scenario>,
-    pub(crate) waits: Option<Arc<Waits>>,
-    pub(crate) dropped_commands: Vec<DroppedCommand>,
     /// The result of the search, if there was one.
     pub(crate) searched: Option<Conclusion>,
 }
@@ -48,7 +42,7 @@ pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, want
     let stale = subject.scenario.recorded.as_ref().and_then(|recorded| recorded.standing.stale_image.clone());
     let lost = || subject.scenario.lost_origin().filter(|_| comparison.replayed.judgement() == Judgement::Holds);
     if let Some(reason) = stale.or_else(lost).filter(|_| comparison.replayed.verdict == Verdict::Pass) {
-        comparison.replayed.verdict = Verdict::Inconclusive(reason);
+        comparison.replayed.verdict = Verdict::inconclusive(reason);
     }
     comparison
 }
@@ -77,8 +71,7 @@ fn compare_runs(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Ou
         past(scenario, recorded, faithful(scenario, recorded, &attempt.run), left)
     });
     let replayed = describe(subject, &attempt.run, attempt.deterministic, past);
-    let Attempt { run, cause, waits, dropped_commands, .. } = attempt;
-    Comparison { replayed, run, cause, found: None, waits, dropped_commands, searched: None }
+    Comparison { replayed, run: attempt.run, found: None, searched: None }
 }
 
 /// Returns whether the run of a case of programs is checked without booting them again: it equals
@@ -120,13 +113,13 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
         found.plan.faults = found.as_struck(&attempt.run.applied);
     }
     let subject = Subject::own(found.as_ref().unwrap_or(case));
-    let Attempt { run, cause, waits, dropped_commands, .. } = attempt;
+    let (cause, run) = (attempt.cause().cloned(), attempt.run);
     let repeat = || {
         if !case.protocol.hosted {
             return subject.twice(run.seed, Outputs::NONE).run;
         }
         let experiment = Experiment { subject, seed: run.seed, purpose: Purpose::Check, outputs: Outputs::ALL };
-        unlimited(Runner::UNLIMITED.run(experiment)).outcome.run
+        unlimited(Runner::UNLIMITED.run(experiment)).outcome
     };
     let deterministic = is_repeated || !is_new_failure || !Repetition::Case(&repeat()).contradicts(&run);
 
@@ -148,7 +141,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
         Conclusion::Undecided(doubt) => {
             let (reason, remedies) = explain(doubt, variations);
             matches.parted.extend(remedies);
-            Verdict::Inconclusive(reason)
+            Verdict::inconclusive(reason)
         }
         Conclusion::Vouched(_) => {
             matches.parted.push(
@@ -179,7 +172,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
     let left = (is_own_run && run.digest != recorded.digest).then(|| divergence(subject, recorded, &run));
     let past = past(case, recorded, if is_exact { Faithful::Exactly } else { Faithful::ByMeaning(matches) }, left);
     let replayed = Replayed { verdict, ..describe(subject, &run, deterministic, Some(past)) };
-    Comparison { replayed, run, cause, found, waits, dropped_commands, searched }
+    Comparison { replayed, run, found, searched }
 }
 
 /// Compares the replay of a case with its record: programs by their files, and a protocol by its

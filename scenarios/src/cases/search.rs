@@ -68,11 +68,8 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
         has_queued |= matches!(observation, Observation::Passed(_))
             && Remark::all(RemarkClass::Gap, &next.run.coverage).iter().any(|gap| gap.kind == Remark::QUEUED_REQUESTS);
         if observation == Observation::Unclear && unclear_cause.is_none() {
-            unclear_cause = next
-                .cause
-                .as_ref()
-                .map(ToString::to_string)
-                .or_else(|| next.failure().map(|failure| failure.signature));
+            unclear_cause =
+                next.cause().map(ToString::to_string).or_else(|| next.failure().map(|failure| failure.signature));
         }
         if is_final(Some(observation)) || (observation == Observation::OtherFailure && attempt.failure().is_none()) {
             (attempt, varied) = (next, Some(scenario));

@@ -294,7 +294,7 @@ impl<'a> Variations<'a> {
         let mut moved = varied.plan.faults.split_off(index);
         let listing = runner.outcome(Subject::own(&varied), seed, Purpose::Variation)?;
 
-        let previous = listing.run.applied.last().map_or(Instant::ZERO, |fault| fault.at);
+        let previous = listing.applied.last().map_or(Instant::ZERO, |fault| fault.at);
         let targets = targets(&moved[0].args);
         let mut sites: BTreeMap<&str, Vec<Instant>> = BTreeMap::new();
         for visit in &listing.diagnosis.site_visits {

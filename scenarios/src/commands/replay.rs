@@ -36,6 +36,7 @@ use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, 
 use crate::output::{destination, streams};
 use crate::programs::keys::{PROGRAM, TASK_PANIC};
 use crate::registry::AnyService;
+use crate::runtime::cause::Cause;
 use crate::runtime::story;
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
@@ -123,8 +124,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     streams::mute_repetitions();
     scenario.warn_of_changed_origin(tables);
     note_stored_copies(std::slice::from_ref(&scenario));
-    let Comparison { replayed: mut result, run, cause, found, waits, dropped_commands, .. } =
+    let Comparison { replayed: mut result, run, found, .. } =
         compare(Runner::on_all_cores(), subject, Seed(seed), Outputs::TRACE);
+    let cause = Cause::of(&run.diagnosis).cloned();
     let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     if result.wavering.is_none() && subject.varies(&run) {
         result.wavering = Some(subject.split(run.seed));
@@ -160,9 +162,10 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
         }
     }
-    let availability = subject.scenario.waits(&run, waits.as_ref()).map(|waits| waits.availability(&run.history));
+    let availability =
+        subject.scenario.waits(&run, run.diagnosis.waits.as_ref()).map(|waits| waits.availability(&run.history));
     let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability)
-        .with_dropped_commands(&dropped_commands);
+        .with_dropped_commands(&run.diagnosis.dropped_commands);
     let judged = judged(&scenario, &run, tables).filter(|_| result.wavering.is_none());
     let (passed, untested) =
         (judged.clone().filter(|it| it.outcome.is_good()), judged.filter(|it| !it.outcome.is_good()));

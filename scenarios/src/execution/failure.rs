@@ -2,7 +2,7 @@
 
 use shaketable_sim::run::{Run, Verdict};
 
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::scenario::case_record::CaseRecord;
 use crate::stored::causes;
@@ -30,8 +30,8 @@ impl FailureKey {
         FailureKey { signature: record.signature.clone(), cause: record.cause.clone().unwrap_or_default(), model }
     }
 
-    pub(crate) fn matches(&self, outcome: &Outcome<AnyService>) -> bool {
-        self.is_shown_by(&outcome.run, Cause::of(&outcome.diagnosis))
+    pub(crate) fn matches(&self, run: &Run<AnyService>) -> bool {
+        self.is_shown_by(run, Cause::of(&run.diagnosis))
     }
 
     pub(crate) fn is_shown_by(&self, run: &Run<AnyService>, cause: Option<&Cause>) -> bool {

@@ -3,21 +3,22 @@
 //! Such a limit can end one execution of a seed and spare the next, so a difference between them
 //! is no sign of nondeterminism.
 
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::world::RUNAWAY;
 
-use crate::registry::{Abort, AnyService, Outcome};
+use crate::registry::{Abort, AnyService};
 
 /// The property that Rust code violates if it exceeds `compute`.
 pub(super) const INFINITE_LOOP: &str = "infinite-loop";
 
 /// Returns whether such a limit may have ended an execution. The supervisor of programs reports its
 /// limits like any other reason for which it cannot continue.
-pub(super) fn may_have_ended(Outcome { run, diagnosis }: &Outcome<AnyService>) -> bool {
+pub(super) fn may_have_ended(run: &Run<AnyService>) -> bool {
     match &run.verdict {
         Verdict::Violation(violation) => violation.check == RUNAWAY && violation.property == INFINITE_LOOP,
         _ => {
-            matches!(diagnosis.abort, Some(Abort::CannotSimulate | Abort::OutOfMemory)) && !diagnosis.missed_requirement
+            matches!(run.verdict.abort(), Some(Abort::CannotSimulate | Abort::OutOfMemory))
+                && !run.diagnosis.missed_requirement
         }
     }
 }

@@ -149,7 +149,7 @@ impl<'a> Guard<'a> {
                 if let Some(roomy) = death.roomy.as_ref().filter(|roomy| !place.ends_with(&roomy.description)) {
                     why += &format!("; counts and traces end at event {}", roomy.event);
                 }
-                return Err(Cutoff { verdict: Verdict::Inconclusive(why), before: death.roomy });
+                return Err(Cutoff { verdict: Verdict::aborted(Abort::OutOfMemory, why), before: death.roomy });
             }
             Kind::Stall => (
                 INFINITE_LOOP,

@@ -1,8 +1,5 @@
 //! Repeats runs from the start, to confirm their results.
 
-use std::sync::Arc;
-
-use shaketable_sim::protocol::internal::{DroppedCommand, ExcusedViolation, Waits};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::world::RUNAWAY;
@@ -11,7 +8,7 @@ use super::failure::{FailureKey, has_signature};
 use super::run_once::{Subject, is_panic};
 use super::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::output::terminal::tell;
-use crate::registry::{Abort, AnyService, Outcome};
+use crate::registry::{Abort, AnyService, Diagnosis};
 use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::runtime::{Cancelled, RunCost};
@@ -30,17 +27,7 @@ pub(crate) struct Attempt {
     pub(crate) run: Run<AnyService>,
     /// Whether the repetition gave the same result; `true` if there was none.
     pub(crate) deterministic: bool,
-    /// Why the run was aborted, if it was.
-    pub(crate) abort: Option<Abort>,
-    /// Whether it has missed a milestone that a pass requires, such as a response or an election.
-    pub(crate) missed_requirement: bool,
-    /// The cause of its violation, if the signature can have several.
-    pub(crate) cause: Option<Cause>,
-    /// The violation that a fault outside the fault model excuses.
-    pub(crate) excused: Option<Box<ExcusedViolation>>,
     pub(crate) restore: Restore,
-    pub(crate) waits: Option<Arc<Waits>>,
-    pub(crate) dropped_commands: Vec<DroppedCommand>,
 }
 
 /// Whether a run has used a snapshot.
@@ -52,38 +39,34 @@ pub(crate) enum Restore {
     Checked,
 }
 
-impl From<Outcome<AnyService>> for Attempt {
-    fn from(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
-        let restore = if diagnosis.is_restored { Restore::Unchecked } else { Restore::None };
-        let (abort, missed_requirement) = (diagnosis.abort, diagnosis.missed_requirement);
-        Attempt {
-            run,
-            deterministic: true,
-            abort,
-            missed_requirement,
-            cause: Cause::of(&diagnosis).cloned(),
-            excused: diagnosis.excused,
-            restore,
-            waits: diagnosis.waits,
-            dropped_commands: diagnosis.dropped_commands,
-        }
+impl From<Run<AnyService>> for Attempt {
+    fn from(run: Run<AnyService>) -> Attempt {
+        let restore = if run.diagnosis.is_restored { Restore::Unchecked } else { Restore::None };
+        Attempt { run, deterministic: true, restore }
     }
 }
 
 impl Attempt {
     /// Keeps a run that need not be repeated.
-    pub(crate) fn unrepeated(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
-        // Only failures need these, and they would fill the memory.
-        let run = Run { history: Vec::new(), checkpoints: Vec::new(), messages: Vec::new(), ..run };
-        Attempt { waits: None, ..Outcome { run, diagnosis }.into() }
+    pub(crate) fn unrepeated(run: Run<AnyService>) -> Attempt {
+        // Only failures need the rest, which would fill the memory.
+        let Diagnosis { missed_requirement, is_restored, cause, excused, dropped_commands, .. } = run.diagnosis;
+        let diagnosis =
+            Diagnosis { missed_requirement, is_restored, cause, excused, dropped_commands, ..Diagnosis::default() };
+        Run { history: Vec::new(), checkpoints: Vec::new(), messages: Vec::new(), diagnosis, ..run }.into()
+    }
+
+    /// Returns the cause of its violation, if the signature can have several.
+    pub(crate) fn cause(&self) -> Option<&Cause> {
+        Cause::of(&self.run.diagnosis)
     }
 
     pub(crate) fn failure(&self) -> Option<FailureKey> {
-        FailureKey::new(&self.run.verdict, self.cause.as_ref())
+        FailureKey::new(&self.run.verdict, self.cause())
     }
 
     pub(crate) fn shows(&self, failure: &FailureKey) -> bool {
-        failure.is_shown_by(&self.run, self.cause.as_ref())
+        failure.is_shown_by(&self.run, self.cause())
     }
 
     /// Notes that a run from the start has had the same result.
@@ -95,13 +78,13 @@ impl Attempt {
 
     /// Returns whether a probe did not survive the run. Such runs take seconds.
     pub(crate) fn is_runaway(&self) -> bool {
-        self.abort == Some(Abort::OutOfMemory)
+        self.run.verdict.abort() == Some(Abort::OutOfMemory)
             || matches!(&self.run.verdict, Verdict::Violation(violation) if violation.check == RUNAWAY)
     }
 
     /// A limit on real time may end such a run, so it need not repeat.
     fn is_aborted(&self) -> bool {
-        self.abort == Some(Abort::CannotSimulate)
+        self.run.verdict.abort() == Some(Abort::CannotSimulate)
     }
 }
 
@@ -151,16 +134,16 @@ impl Runner<'_> {
     pub(crate) fn repeat_if_due(
         self,
         subject: Subject<'_>,
-        outcome: Outcome<AnyService>,
+        run: Run<AnyService>,
         repeat: bool,
     ) -> Result<Attempt, Cancelled> {
-        let is_due = match outcome.diagnosis.abort {
-            _ if matches!(outcome.run.verdict, Verdict::Violation(_)) => true,
+        let is_due = match run.verdict.abort() {
+            _ if matches!(run.verdict, Verdict::Violation(_)) => true,
             // A snapshot must not be the reason for which a scenario cannot be simulated.
-            Some(Abort::CannotSimulate) => outcome.diagnosis.is_restored,
+            Some(Abort::CannotSimulate) => run.diagnosis.is_restored,
             _ => repeat,
         };
-        if is_due { self.repeat(subject, outcome.into(), Outputs::NONE) } else { Ok(Attempt::unrepeated(outcome)) }
+        if is_due { self.repeat(subject, run.into(), Outputs::NONE) } else { Ok(Attempt::unrepeated(run)) }
     }
 
     /// Repeats a run from the start, and leaves these outputs in the cache. If the run was restored

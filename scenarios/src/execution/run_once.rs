@@ -18,7 +18,7 @@ use crate::debug::backtrace;
 use crate::debug::logs::with_logs;
 use crate::debug::panics::{self, PANIC, Panic};
 use crate::output::streams::Muted;
-use crate::registry::{Abort, AnyService, Bug, Diagnosis, Outcome};
+use crate::registry::{AnyService, Bug, Diagnosis};
 use crate::runtime::RunCost;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
@@ -58,33 +58,32 @@ impl<'a> Subject<'a> {
     /// Runs a seed once. A panic counts as a violation.
     pub(crate) fn run(self, seed: Seed, trace: Option<Sink<'_>>) -> Run<AnyService> {
         match trace {
-            Some(sink) => self.run_traced(seed, &mut |line| sink(json::parse(line))).run,
-            None => self.execute(seed).run,
+            Some(sink) => self.run_traced(seed, &mut |line| sink(json::parse(line))),
+            None => self.execute(seed),
         }
     }
 
-    /// Runs a seed once without a trace, and also returns the diagnosis. It may use snapshots.
-    pub(crate) fn execute(self, seed: Seed) -> Outcome<AnyService> {
+    /// Runs a seed once without a trace. It may use snapshots.
+    pub(crate) fn execute(self, seed: Seed) -> Run<AnyService> {
         unlimited(Runner::UNLIMITED.outcome(self, seed, Purpose::Run))
     }
 
     /// Runs a seed once, and passes on the lines of its trace as text.
-    pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Outcome<AnyService> {
+    pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Run<AnyService> {
         Runner::stream(self, seed, trace)
     }
 
     /// Executes a scenario in which nothing is left to draw, on the calling thread.
-    pub(super) fn execute_drawn(self, seed: Seed, trace: Option<TextSink<'_>>) -> Outcome<AnyService> {
+    pub(super) fn execute_drawn(self, seed: Seed, trace: Option<TextSink<'_>>) -> Run<AnyService> {
         let Subject { scenario, .. } = self;
         let setting = scenario.setting(self.bug(), seed);
         let guard = Guard::new(scenario, self.bug(), seed, trace.is_some());
         if let Err(verdict) = guard.prepare() {
-            let abort = matches!(verdict, Verdict::Inconclusive(_)).then_some(Abort::OutOfMemory);
-            return Outcome { run: bare_run(seed, verdict), diagnosis: Diagnosis { abort, ..Diagnosis::default() } };
+            return bare_run(seed, verdict);
         }
         let _muted = Muted::if_repeated();
         panics::catch(|| scenario.runtime.execute(scenario.protocol, &setting, guard.watch(), trace))
-            .unwrap_or_else(|panic| panicked_run(seed, &panic).into())
+            .unwrap_or_else(|panic| panicked_run(seed, &panic))
     }
 
     /// Forks such a scenario of Rust nodes after this many events.
@@ -118,17 +117,17 @@ impl<'a> Subject<'a> {
             assert!(!has_forked, "the caller of a fork has panicked: {panic:?}");
             // As after any violation, the run is over, and no continuation can differ from it.
             drop(guard);
-            let run = self.execute_drawn(seed, None).run;
+            let run = self.execute_drawn(seed, None);
             then(Checkpoint { event: run.coverage.events, at: run.end, digest: run.digest }, &|_| run.clone());
         }
     }
 
     /// Repeats a run that panicked, with a trace, and adds its last event to the violation. Only a
     /// trace has the logs and the requested effects of the handler.
-    pub(super) fn add_panic_event(self, run: &mut Run<AnyService>) -> Outcome<AnyService> {
+    pub(super) fn add_panic_event(self, run: &mut Run<AnyService>) -> Run<AnyService> {
         let mut last = String::new();
         let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last)));
-        if last.is_empty() || !is_panic(&again.run) {
+        if last.is_empty() || !is_panic(&again) {
             return again;
         }
         let line = json::parse(&last);
@@ -136,7 +135,7 @@ impl<'a> Subject<'a> {
         if run.coverage.events == 0 {
             let mut limited = self.scenario.drawn(run.seed).into_owned();
             limited.plan.limits.events = line["id"].as_u64().unwrap_or(0);
-            let before = Subject { scenario: &limited, ..self }.execute(run.seed).run;
+            let before = Subject { scenario: &limited, ..self }.execute(run.seed);
             *run = Run { verdict: run.verdict.clone(), digest: run.digest, ..before };
         }
         if let Verdict::Violation(violation) = &mut run.verdict {
@@ -204,5 +203,6 @@ fn bare_run(seed: Seed, verdict: Verdict) -> Run<AnyService> {
         states: Vec::new(),
         coverage: Coverage::default(),
         history: Vec::new(),
+        diagnosis: Diagnosis::default(),
     }
 }

@@ -27,7 +27,7 @@ use shaketable_sim::trace::{Sink, TextSink};
 use shaketable_sim::world::Watch;
 use shaketable_verdicts::suite::Test;
 
-use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
+use crate::registry::{AnyService, ProtocolType, Setting};
 use identity::SystemIdentity;
 use provenance::Provenance;
 
@@ -56,7 +56,7 @@ pub(crate) struct ControlRun {
 
 /// The access to the control runs of one run.
 pub(crate) struct RunControl<'a> {
-    pub(crate) execute: &'a mut dyn FnMut(ControlRun) -> Result<Outcome<AnyService>, Cancelled>,
+    pub(crate) execute: &'a mut dyn FnMut(ControlRun) -> Result<Run<AnyService>, Cancelled>,
     /// Whether the run is that of a saved case, whose failure other seeds have confirmed already.
     pub(crate) is_saved_case: bool,
     /// The cause that such a case records.
@@ -101,7 +101,7 @@ pub(crate) trait Runtime: Any + Sync {
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Outcome<AnyService> {
+    ) -> Run<AnyService> {
         protocol.execute(setting, watch, trace)
     }
 
@@ -118,7 +118,7 @@ pub(crate) trait Runtime: Any + Sync {
     }
 
     /// Completes the result of an execution, with the control runs that it needs.
-    fn conclude(&self, _: &Setting<'_>, _: &mut Outcome<AnyService>, _: RunControl<'_>) -> Result<(), Cancelled> {
+    fn conclude(&self, _: &Setting<'_>, _: &mut Run<AnyService>, _: RunControl<'_>) -> Result<(), Cancelled> {
         Ok(())
     }
 

@@ -130,7 +130,7 @@ impl Search<'_> {
                 .map(|mut chance| Seed(chance.next()))
                 .map_while(|seed| Some((seed, rest(seed).ok()?)))
                 .inspect(|_| tried += 1)
-                .find(|(_, outcome)| outcome.run.verdict == Verdict::Pass)
+                .find(|(_, outcome)| outcome.verdict == Verdict::Pass)
                 .map(|(seed, _)| (moment, Fork { events: moment.event, seed }));
         });
         self.tried += tried;
@@ -153,7 +153,7 @@ impl Search<'_> {
         let chunks = delta::chunks(0..earlier, 1, delta::Start::Back);
         let (tried, found) = runner.first(chunks.len(), |index| {
             let without = changed(&near, |scenario| drop(scenario.plan.faults.drain(chunks[index].clone())));
-            Ok((execute(&without)?.run.verdict == Verdict::Pass).then_some(chunks[index].start))
+            Ok((execute(&without)?.verdict == Verdict::Pass).then_some(chunks[index].start))
         });
         self.tried += tried as u64;
         let found = found?;

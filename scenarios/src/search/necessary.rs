@@ -222,6 +222,6 @@ impl Search {
         let seed = retry_seed(self.current.run.seed, experiment.attempt, seeds_per_startup);
         let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
         cost.store(outcome.diagnosis.cost, Relaxed);
-        Ok(self.failure.matches(&outcome).then(|| Failing::new(&scenario, outcome.run)))
+        Ok(self.failure.matches(&outcome).then(|| Failing::new(&scenario, outcome)))
     }
 }

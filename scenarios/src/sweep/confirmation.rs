@@ -11,7 +11,7 @@ use super::VERSION;
 use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
@@ -47,13 +47,13 @@ pub(crate) fn deferred_signature(scenario: &Scenario, run: &Run<AnyService>) -> 
 pub(crate) fn repeat_or_defer(
     runner: Runner<'_>,
     subject: Subject<'_>,
-    outcome: Outcome<AnyService>,
+    run: Run<AnyService>,
     repeat: bool,
 ) -> Result<Attempt, Cancelled> {
-    if !subject.scenario.twice && deferred_signature(subject.scenario, &outcome.run).is_some() {
-        return Ok(outcome.into());
+    if !subject.scenario.twice && deferred_signature(subject.scenario, &run).is_some() {
+        return Ok(run.into());
     }
-    runner.repeat_if_due(subject, outcome, repeat)
+    runner.repeat_if_due(subject, run, repeat)
 }
 
 /// Confirms a failure of programs, and updates the attempt if the repetition differs. Saving its
@@ -113,7 +113,7 @@ pub(crate) fn execute_case(
         Start::Snapshot => (Purpose::Provenance, Outputs::PROVENANCE),
     };
     let executed = runner.run(Experiment { subject, seed, purpose, outputs })?;
-    if !Repetition::Case(&executed.outcome.run).confirms(run) {
+    if !Repetition::Case(&executed.outcome).confirms(run) {
         return Ok(None);
     }
     Runner::share_outputs(Subject::own(scenario), seed, &executed, outputs);

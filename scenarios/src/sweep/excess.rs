@@ -33,7 +33,8 @@ impl ExcessRun {
     /// cases and expected violations have rules of their own.
     pub(crate) fn save(stated: &Scenario, ran: &Scenario, attempt: &Attempt, cases: &mut Cases) -> Option<ExcessRun> {
         let must_pass = stated.recorded.is_none() && matches!(stated.expect.verdict, Expected::Pass);
-        let excused = attempt.excused.as_ref().filter(|excused| must_pass && stated.states_excuse_of(excused))?;
+        let excused =
+            attempt.run.diagnosis.excused.as_ref().filter(|excused| must_pass && stated.states_excuse_of(excused))?;
         let Verdict::AssumptionExceeded(why) = &attempt.run.verdict else { return None };
         let (seed, strict) = (attempt.run.seed, Scenario { plan: ran.plan.beyond_assumptions(), ..ran.clone() });
         let failing = unlimited(Runner::UNLIMITED.attempt(Subject::own(&strict), seed, true));

@@ -34,7 +34,7 @@ use crate::guard::interrupt;
 use crate::guard::journal;
 use crate::input::selection::Selection;
 use crate::output::progress::Done;
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::checks::NEEDS_SEEDS;
@@ -163,11 +163,11 @@ impl<'a> Task<'a> {
         let mut figures = None;
         let ((outage, service, statistics), own, case) = if let Some(replay) = self.replay {
             let (own, case) = replay(self.scenario, runner);
-            (measure(&own.run, own.waits.as_ref()), own, Some(case))
+            (measure(&own.run, own.run.diagnosis.waits.as_ref()), own, Some(case))
         } else {
             let until_interrupt = Runner::new(Budget { stop: interrupt::flag(), ..Budget::UNLIMITED });
             let outcome = until_interrupt.outcome(subject(Side::Own), seed, Purpose::Run)?;
-            let measured = measure(&outcome.run, outcome.diagnosis.waits.as_ref());
+            let measured = measure(&outcome, outcome.diagnosis.waits.as_ref());
             figures = outcome.diagnosis.figures.clone().filter(|_| expects_pass);
             let own = confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat);
             (measured, unlimited(own), None)
@@ -214,7 +214,7 @@ impl Swept {
 pub(crate) fn judge_pass(scenario: &Scenario, run: &Run<AnyService>, cases: &mut Cases) -> Tested {
     assert_eq!(run.verdict, Verdict::Pass);
     let mut tally = Tally::new(scenario, &(run.seed.0..run.seed.0.saturating_add(1)));
-    let own = Outcome::from(run.clone()).into();
+    let own = run.clone().into();
     let _ = tally.take(
         &Trial { own, right: None, statistics: None, figures: None, outage: None, service: None, case: None },
         cases,

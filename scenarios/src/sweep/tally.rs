@@ -6,7 +6,7 @@ use std::sync::Arc;
 use shaketable_reports::{Column, Nondeterminism, Notice, ServiceFigures, Side, Statistics};
 use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::{Bound, Figures, Outage};
-use shaketable_sim::run::{Coverage, Verdict, Violation};
+use shaketable_sim::run::{Coverage, Indecision, Verdict, Violation};
 use shaketable_sim::time::Span;
 use shaketable_verdicts::result::{CaseReplay, Comparison};
 
@@ -157,7 +157,7 @@ impl<'a> Tally<'a> {
     /// Counts the run of one side. `counts` says whether its operations are the evidence that
     /// something was tested.
     fn attempt(&mut self, side: Side, attempt: &Attempt, counts: bool, cases: &mut Cases) {
-        let Attempt { run, deterministic, abort, .. } = attempt;
+        let Attempt { run, deterministic, .. } = attempt;
         let (seed, subject) = (run.seed.0, Subject { scenario: self.scenario, side });
         if !deterministic {
             match &mut self.counts.wavering {
@@ -176,7 +176,7 @@ impl<'a> Tally<'a> {
             Verdict::Violation(violation) => self.violation(subject, attempt, violation, cases),
             // An undecided run of the protocol with the bug does not matter if another seed catches
             // the bug.
-            Verdict::Inconclusive(why) => {
+            Verdict::Inconclusive(Indecision { why, abort, .. }) => {
                 // Only the first seed is shown, and a final reason is why the scenario ends.
                 let why = match abort {
                     Some(Abort::CannotSimulate) => why.clone(),
@@ -206,8 +206,7 @@ impl<'a> Tally<'a> {
             self.counts.caught.get_or_insert(seed);
         }
         let events = run.coverage.events;
-        let cause =
-            self.scenario.protocol.hosted.then(|| attempt.cause.as_ref().map(ToString::to_string).unwrap_or_default());
+        let cause = self.scenario.protocol.hosted.then(|| attempt.cause().map(ToString::to_string).unwrap_or_default());
         let own: Causes =
             cause.map(|cause| (cause, CauseCount { seeds: 1, shortest: (events, seed) })).into_iter().collect();
         if let Some(known) = self.counts.violation_group(side, &signature) {

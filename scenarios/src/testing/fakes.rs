@@ -21,7 +21,7 @@ use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::{Continuation, Watch};
 
 use super::stand_ins::tolerates_all;
-use crate::registry::{Abort, AnyService, Bug, Diagnosis, Outcome, ProtocolType, Setting, WorkloadType};
+use crate::registry::{Abort, AnyService, Bug, Diagnosis, ProtocolType, Setting, WorkloadType};
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
@@ -109,12 +109,7 @@ fn fake() -> ProtocolType {
 struct Scripted;
 
 impl Simulator for Scripted {
-    fn execute(
-        &self,
-        setting: &Setting<'_>,
-        _: Option<&dyn Watch>,
-        trace: Option<TextSink<'_>>,
-    ) -> Outcome<AnyService> {
+    fn execute(&self, setting: &Setting<'_>, _: Option<&dyn Watch>, trace: Option<TextSink<'_>>) -> Run<AnyService> {
         run(setting, trace)
     }
 
@@ -156,7 +151,7 @@ thread_local! {
     static IS_ODD: Cell<bool> = const { Cell::new(false) };
 }
 
-fn run(setting: &Setting<'_>, mut trace: Option<TextSink<'_>>) -> Outcome<AnyService> {
+fn run(setting: &Setting<'_>, mut trace: Option<TextSink<'_>>) -> Run<AnyService> {
     let &Setting { plan, args, bug, seed, .. } = setting;
     let Some(Value::Text(script)) = args.get(if bug.is_some() { "wrong" } else { "right" }) else {
         unreachable!("it has a default")
@@ -180,20 +175,14 @@ fn run(setting: &Setting<'_>, mut trace: Option<TextSink<'_>>) -> Outcome<AnySer
         let story = vec![format!("{property} is broken.")];
         Verdict::Violation(Violation::new("invariant", property, Instant::nanos(7), story))
     };
-    let abort = match what {
-        _ if events == plan.limits.events => None,
-        "compute" => Some(Abort::CannotSimulate),
-        "memory" => Some(Abort::OutOfMemory),
-        _ => None,
-    };
-    let run = Run {
+    Run {
         seed,
         verdict: match what {
-            _ if events == plan.limits.events => Verdict::Inconclusive("out of events".to_owned()),
+            _ if events == plan.limits.events => Verdict::inconclusive("out of events"),
             "pass" | "waver" | "idle" => Verdict::Pass,
-            "inconclusive" => Verdict::Inconclusive("told so".to_owned()),
-            "compute" => Verdict::Inconclusive("cannot simulate n1: told so".to_owned()),
-            "memory" => Verdict::Inconclusive("out of memory".to_owned()),
+            "inconclusive" => Verdict::inconclusive("told so"),
+            "compute" => Verdict::aborted(Abort::CannotSimulate, "cannot simulate n1: told so"),
+            "memory" => Verdict::aborted(Abort::OutOfMemory, "out of memory"),
             "loop" => Verdict::Violation(Violation::new("runaway", "infinite-loop", Instant::ZERO, Vec::new())),
             "exceeded" => Verdict::AssumptionExceeded("told so".to_owned()),
             property => broken(property),
@@ -206,6 +195,6 @@ fn run(setting: &Setting<'_>, mut trace: Option<TextSink<'_>>) -> Outcome<AnySer
         states: Vec::new(),
         coverage: Coverage { completed_ops: if what == "idle" { 0 } else { 10 }, events, ..Coverage::default() },
         history: Vec::new(),
-    };
-    Outcome { run, diagnosis: Diagnosis { abort, ..Diagnosis::default() } }
+        diagnosis: Diagnosis::default(),
+    }
 }

@@ -1,6 +1,6 @@
 //! Traces of runs that run away or exceed a limit.
 
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Indecision, Verdict};
 use shaketable_sim::world::RUNAWAY;
 
 use crate::execution::reproduce::from_seed;
@@ -21,16 +21,15 @@ impl Source<'_> {
         if !scenario.runtime.is_guarded() {
             return None;
         }
-        let outcome = Subject { scenario, side: *side }.execute(*seed);
-        let abort = outcome.diagnosis.abort;
-        let why = match outcome.run.verdict {
-            Verdict::Inconclusive(why)
-                if abort == Some(Abort::PendingLimit) && scenario.plan.limits.pending > MAX_PENDING =>
+        let run = Subject { scenario, side: *side }.execute(*seed);
+        let why = match run.verdict {
+            Verdict::Inconclusive(Indecision { why, abort: Some(Abort::PendingLimit), .. })
+                if scenario.plan.limits.pending > MAX_PENDING =>
             {
                 scenario.plan.limits.pending = MAX_PENDING;
                 format!("{why}; the trace ends when {MAX_PENDING} events are pending")
             }
-            Verdict::Inconclusive(why) if abort.is_some_and(Abort::exceeds_limits) => why,
+            Verdict::Inconclusive(Indecision { why, abort: Some(abort), .. }) if abort.exceeds_limits() => why,
             Verdict::Violation(violation) if violation.check == RUNAWAY => violation.story.into_iter().next()?,
             _ => return None,
         };

@@ -21,15 +21,15 @@ use crate::execution::run_once::Subject;
 use crate::output::destination;
 use crate::output::terminal::unless_closed;
 use crate::programs::keys::CLOCK_FAULT_ADVICE;
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::scenario::Strategy;
 
 /// Runs a seed, and passes on its trace line by line.
 pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run<AnyService> {
     line(&header(subject, seed));
-    let outcome = with_logs(|| subject.run_traced(seed, line));
-    line(&footer(subject, &outcome));
-    outcome.run
+    let run = with_logs(|| subject.run_traced(seed, line));
+    line(&footer(subject, &run));
+    run
 }
 
 pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
@@ -62,7 +62,7 @@ pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
     header.to_string()
 }
 
-pub(super) fn footer(subject: Subject<'_>, Outcome { run, diagnosis }: &Outcome<AnyService>) -> String {
+pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
     let mut footer =
         json!({ "verdict": run.verdict, "digest": hex(run.digest), "events": run.coverage.events, "end": run.end });
     let check = &subject.scenario.plan.check;
@@ -72,7 +72,7 @@ pub(super) fn footer(subject: Subject<'_>, Outcome { run, diagnosis }: &Outcome<
     if subject.scenario.has_minimal_faults(run) {
         footer["minimal-faults"] = true.into();
     }
-    if let Some(waits) = subject.scenario.waits(run, diagnosis.waits.as_ref()) {
+    if let Some(waits) = subject.scenario.waits(run, run.diagnosis.waits.as_ref()) {
         footer["availability"] = json!(waits.availability(&run.history));
     }
     if run.coverage.evidence.is_all_runs(run.coverage.evidence.recovery_unobserved) {

@@ -23,12 +23,13 @@ pub use crate::faults::protocols::{PROTOCOL_FAULTS, is_protocol_fault};
 pub use crate::figures::{Bound, Compliance, Figure, Figures, Invalid, Measurement, Scope, Unit, position, ratio};
 pub use crate::hosted_workload::{CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload};
 pub use crate::outcome::DroppedCommand;
-pub use crate::outcome::{Abort, ClockSuspect, Diagnosis, ExcusedViolation, Outcome, Sighting};
+pub use crate::outcome::{ClockSuspect, Diagnosis, ExcusedViolation, Sighting};
 pub use crate::properties::{
     Declaration, PROPERTY_CHECKS, PropertyCounts, PropertyEvent, PropertyKind, PropertyState, PropertySummary,
     split_property,
 };
 pub use crate::remark::{Remark, RemarkClass, RemarkEffect, TO_REVIEW};
+pub use crate::run::Abort;
 
 /// A line of a script, for any service.
 pub type Line = Scripted<Op>;

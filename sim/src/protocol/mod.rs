@@ -10,7 +10,6 @@ use std::sync::Arc;
 use crate::check::invariant::Property;
 use crate::faults::protocols::is_redelivery;
 use crate::node::Milestone;
-use crate::outcome::Outcome;
 use crate::param::{Args, Param, ParamError, Value};
 use crate::plan::guarantee::client_keys;
 use crate::plan::{CLIENTS, Plan};
@@ -291,8 +290,8 @@ impl ProtocolType {
     /// Runs the protocol, and passes on the lines of its trace as JSON.
     pub fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
         match trace {
-            Some(sink) => self.execute(setting, None, Some(&mut |line| sink(json::parse(line)))).run,
-            None => self.execute(setting, None, None).run,
+            Some(sink) => self.execute(setting, None, Some(&mut |line| sink(json::parse(line)))),
+            None => self.execute(setting, None, None),
         }
     }
 
@@ -314,7 +313,7 @@ impl ProtocolType {
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Outcome<AnyService> {
+    ) -> Run<AnyService> {
         let plan = &with_script(setting.plan, setting.script);
         self.simulator().execute(&Setting { plan, ..*setting }, watch, trace)
     }

@@ -12,10 +12,9 @@ use super::workload::WorkloadType;
 use super::{Protocol, ProtocolType, Service, Setting, Simulator, Tolerates};
 use crate::check::leaders::ELECTION_SAFETY;
 use crate::node::Node;
-use crate::outcome::Outcome;
 use crate::param::{Args, Value};
 use crate::plan::Plan;
-use crate::run::Checkpoint;
+use crate::run::{Checkpoint, Run};
 use crate::spec::Spec;
 use crate::swarm::FaultModel;
 use crate::trace::TextSink;
@@ -140,10 +139,8 @@ impl<S: Service> Simulator for Recipe<S> {
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Outcome<AnyService> {
-        let Outcome { run, diagnosis } =
-            self.with_blueprint(setting, |blueprint| blueprint.watched(watch).run_with_text(trace));
-        Outcome { run: untyped(run), diagnosis }
+    ) -> Run<AnyService> {
+        untyped(self.with_blueprint(setting, |blueprint| blueprint.watched(watch).run_with_text(trace)))
     }
 
     fn fork(

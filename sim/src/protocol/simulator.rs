@@ -4,11 +4,10 @@ use super::internal::{AnyService, Bug, HistoryCheck, Line, WorkloadType};
 use super::service::{self, Service};
 use crate::history::History;
 use crate::id::{NodeId, OpId};
-use crate::outcome::Outcome;
 use crate::param::Args;
 use crate::plan::Plan;
 use crate::rng::{Seed, Stream};
-use crate::run::{Checkpoint, Verdict};
+use crate::run::{Checkpoint, Run, Verdict};
 use crate::trace::TextSink;
 use crate::workload::{NextRequest, Workload};
 use crate::world::{Continuation, Watch};
@@ -16,12 +15,8 @@ use crate::world::{Continuation, Watch};
 /// Simulates a protocol whose node type is erased. The builder provides it; unit tests script it.
 pub trait Simulator: Send + Sync {
     /// Executes one run, and reports its progress.
-    fn execute(
-        &self,
-        setting: &Setting<'_>,
-        watch: Option<&dyn Watch>,
-        trace: Option<TextSink<'_>>,
-    ) -> Outcome<AnyService>;
+    fn execute(&self, setting: &Setting<'_>, watch: Option<&dyn Watch>, trace: Option<TextSink<'_>>)
+    -> Run<AnyService>;
 
     /// Runs until this many events have happened. Calls `then` with that moment and a function that
     /// continues the run from there, like [`world::fork`](crate::world::fork).

@@ -28,12 +28,12 @@ fn judge_isolation<S: Spec>(
     let finding = match ListOp::decide(transactions, Assumptions::default(), level, budget) {
         Ok(Decision::Violated(finding)) => finding,
         Ok(Decision::Holds | Decision::NothingFound) => return Verdict::Pass,
-        Ok(Decision::LeftOut(keys)) => return Verdict::Inconclusive(keys[0].tell(&transactions::Numbers)),
+        Ok(Decision::LeftOut(keys)) => return Verdict::inconclusive(keys[0].tell(&transactions::Numbers)),
         Ok(Decision::Exhausted(reason)) => {
             let why = Decision::describe_limit(reason);
-            return Verdict::Inconclusive(format!("{why} (the limits are `states` and `bytes` in [check])"));
+            return Verdict::inconclusive(format!("{why} (the limits are `states` and `bytes` in [check])"));
         }
-        Err(error) => return Verdict::Inconclusive(error.to_string()),
+        Err(error) => return Verdict::inconclusive(error.to_string()),
     };
     let involved: Vec<_> = finding.evidence.transactions().iter().map(|id| &history[id.0 as usize]).collect();
     let end = |operation: &&Operation<S>| match &operation.outcome {
@@ -52,7 +52,7 @@ fn judge_isolation<S: Spec>(
 fn judge<S: Spec>(history: &History<S>, budget: linearizable::Budget) -> Verdict {
     match linearizable::judge(history, budget) {
         Linearizability::Linearizable { .. } => Verdict::Pass,
-        Linearizability::Inconclusive { key, reason, explained } => Verdict::Inconclusive(format!(
+        Linearizability::Inconclusive { key, reason, explained } => Verdict::inconclusive(format!(
             "{reason} (the first {explained} responses on {key} are linearizable; the limits are `states` and `bytes` \
              in [check])"
         )),

@@ -5,8 +5,8 @@ use std::fmt::Display;
 
 use super::{Core, Event};
 use crate::id::NodeId;
-use crate::outcome::Abort;
 use crate::plan::Limits;
+use crate::run::Abort;
 use crate::size::json_size;
 use crate::slab::Handle;
 

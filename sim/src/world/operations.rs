@@ -382,7 +382,7 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
         let judge_history = |history: &History<S>, plan: &Plan| match plan.level() {
             None => judge_history(history, plan),
             Some(level) => self.workload.check_level(history, plan).unwrap_or_else(|| {
-                Verdict::Inconclusive(format!("the level `{level}` needs the workload of `Setting::workload`"))
+                Verdict::inconclusive(format!("the level `{level}` needs the workload of `Setting::workload`"))
             }),
         };
         let is_all = matches!(responses, Responses::All);

@@ -60,7 +60,6 @@ impl Core<'_> {
         let violation = (PROBE.get()?.describe_panic)(payload)?;
         // The handler's effects were not applied, so nothing else distinguishes two panics in it.
         self.digest.fold(digest_of(&violation.story));
-        self.diagnosis.abort = None;
         Some(Violation { at: self.now, ..violation })
     }
 

@@ -4,7 +4,6 @@ use std::fmt;
 
 use super::{Core, Event};
 use crate::id::NodeId;
-use crate::outcome::Abort;
 use crate::queue::Due;
 use crate::run::Verdict;
 use crate::time::Instant;
@@ -96,7 +95,6 @@ impl Core<'_> {
         self.record_unhandled(event);
         match verdict {
             Verdict::Violation(violation) => self.fail(violation.check, violation.property, violation.story),
-            Verdict::Inconclusive(why) => self.abort(Abort::OutOfMemory, why),
             other => self.stop(other),
         }
     }

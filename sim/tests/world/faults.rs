@@ -7,7 +7,7 @@ use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{Heal, NetworkPlan, Plan};
 use shaketable_sim::rng::Delay;
-use shaketable_sim::run::{Sent, Verdict};
+use shaketable_sim::run::{Indecision, Sent, Verdict};
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 /// In the middle of a round of messages, so that some are in flight.
@@ -372,5 +372,5 @@ fn a_fault_that_repeats_without_a_target_counts_against_the_limit_on_events() {
     plan.faults = vec![PlannedFault { start, times: u32::MAX, until: Instant::nanos(200_000), ..pause }];
     let verdict = run(&plan, 1).verdict;
     let expected = "5000 events; faults found no target 100000 times, most recently fault 1 (`pause`)";
-    assert!(matches!(&verdict, Verdict::Inconclusive(why) if why.contains(expected)), "{verdict:?}");
+    assert!(matches!(&verdict, Verdict::Inconclusive(Indecision { why, .. }) if why.contains(expected)), "{verdict:?}");
 }

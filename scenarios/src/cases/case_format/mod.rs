@@ -234,6 +234,7 @@ mod tests {
         });
         Run {
             seed: Seed(17),
+            diagnosis: crate::registry::Diagnosis::default(),
             verdict: Verdict::Violation(Violation::new(
                 "invariant",
                 "election-safety",

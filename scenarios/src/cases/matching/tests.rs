@@ -61,6 +61,7 @@ fn run(case: &Scenario, struck: &[(usize, u64)], clients: &[usize]) -> Run<AnySe
     };
     Run {
         seed: Seed(1),
+        diagnosis: crate::registry::Diagnosis::default(),
         verdict: Verdict::Pass,
         digest: 7,
         checkpoints: Vec::new(),

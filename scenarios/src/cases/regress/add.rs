@@ -17,6 +17,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_anew;
 use crate::registry::AnyService;
+use crate::runtime::cause::Cause;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::load;
@@ -55,8 +56,9 @@ pub(crate) fn add(
         return Err(format!("error: {path} does not expect a violation, so it cannot be a regression case\n"));
     }
     let old = recorded(case);
-    let Comparison { replayed, run, cause, found, .. } =
+    let Comparison { replayed, run, found, .. } =
         compare(Runner::on_all_cores(), subject(case), Seed(old.seed), Outputs::NONE);
+    let cause = Cause::of(&run.diagnosis).cloned();
     if replayed.judgement() != Judgement::StillFails {
         let told = Case { replayed, path: quoted(&case.path) }.sentence();
         return Err(format!("error: {path} does not fail as recorded: {told}\n"));

@@ -26,7 +26,7 @@ use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Outputs, Runner};
 use crate::output::shell::quoted;
-use crate::registry::Outcome;
+use crate::registry::Diagnosis;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_own};
 use crate::scenario::tables::Tables;
@@ -85,14 +85,15 @@ fn replay(case: &Scenario, runner: Runner<'_>) -> Case {
 /// because the same command reproduces it.
 pub(crate) fn replay_in_sweep(case: &Scenario, runner: Runner<'_>) -> (Attempt, CaseReplay) {
     let seed = Seed(recorded(case).seed);
-    let Comparison { replayed, mut run, cause, waits, .. } = compare(runner, Subject::own(case), seed, Outputs::NONE);
+    let Comparison { replayed, mut run, .. } = compare(runner, Subject::own(case), seed, Outputs::NONE);
     if replayed.recorded.as_ref().is_some_and(|past| past.faithful != Faithful::Exactly) {
         let remedy = format!("for details: {}", command(&format!("regress run {}", quoted(&case.path))));
         Remark::new(RemarkClass::Advice, CHANGED_CASE, &replayed.conclusion(), &remedy).add_to(&mut run.coverage);
     }
     let replay = replayed.case_replay().expect("the seed is the recorded one");
-    let outcome = Outcome::from(Run { seed, verdict: replayed.verdict, ..run });
-    (Attempt { deterministic: !replay.is_nondeterministic, cause, waits, ..outcome.into() }, replay)
+    let diagnosis = Diagnosis { cause: run.diagnosis.cause, waits: run.diagnosis.waits, ..Diagnosis::default() };
+    let run = Run { seed, verdict: replayed.verdict, diagnosis, ..run };
+    (Attempt { deterministic: !replay.is_nondeterministic, ..run.into() }, replay)
 }
 
 fn recorded(case: &Scenario) -> &CaseRecord {

@@ -70,8 +70,9 @@ pub(crate) fn refresh(
         return Err(format!("error: cannot refresh {}: {reason}\n", case.path.display()));
     }
     let subject = Subject { scenario: case, side: Side::Own };
-    let Comparison { replayed, run, cause, found, searched, .. } =
+    let Comparison { replayed, run, found, searched, .. } =
         compare(Runner::on_all_cores(), subject, Seed(old.seed), Outputs::PROVENANCE);
+    let cause = Cause::of(&run.diagnosis).cloned();
     let judged = Case { replayed, path: case.refresh_arguments("") };
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };
     let was = judged.replayed.recorded.as_ref().map(|past| past.expects);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use shaketable_guest::{CrashId, Observe, Output, unrestricted};
 use shaketable_reports::{Exit, Side};
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::run::{Indecision, Run, Verdict};
 use shaketable_sim::time::Span;
 
 use super::exec::{self, Finished};
@@ -79,7 +79,7 @@ fn locate(args: &Inspect, subject: Subject<'_>, seed: Seed) -> Result<(Moment, u
         (last, end) = (id, time);
     };
     let Run { digest, verdict, .. } = observe(Observe::default(), &mut watch, |sink| subject.run(seed, Some(sink)));
-    if let Verdict::Inconclusive(why) = verdict {
+    if let Verdict::Inconclusive(Indecision { why, .. }) = verdict {
         tell(&format!("warning: the run is inconclusive: {why}\n"));
     }
     let is_late = args.at.is_some_and(|at| at.as_nanos() > end && at > subject.scenario.plan.duration);

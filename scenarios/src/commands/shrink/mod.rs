@@ -318,8 +318,8 @@ fn resumed(to: &Path, failure: &FailureKey, digest: u64, tables: &Tables) -> Res
             to.display()
         ));
     };
-    let outcome = Subject::own(&scenario).execute(Seed(recorded.seed));
-    Ok(failure.matches(&outcome).then(|| Failing::new(&scenario, outcome.run)))
+    let run = Subject::own(&scenario).execute(Seed(recorded.seed));
+    Ok(failure.matches(&run).then(|| Failing::new(&scenario, run)))
 }
 
 /// Returns the default path of the smaller case: `case-shrunk.toml` for `case.toml`. That of a

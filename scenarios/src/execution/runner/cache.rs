@@ -55,8 +55,8 @@ impl Entry {
     fn is_unaffected_by(&self, disabled: &[String]) -> bool {
         let (own, outcome) = (&self.disabled_properties, &self.executed.outcome);
         // The counts omit the simulator's repetitions, and may omit a part of a failed start-up.
-        let has_all_counts = outcome.diagnosis.repetitions == 0 && outcome.run.end > Instant::ZERO;
-        let has_held = |name: &String| outcome.run.coverage.property(name).is_none_or(|row| row.violated == 0);
+        let has_all_counts = outcome.diagnosis.repetitions == 0 && outcome.end > Instant::ZERO;
+        let has_held = |name: &String| outcome.coverage.property(name).is_none_or(|row| row.violated == 0);
         let mut differing = own.iter().chain(disabled).filter(|name| own.contains(name) != disabled.contains(name));
         differing.all(|name| has_all_counts && has_held(name))
     }
@@ -66,11 +66,10 @@ impl Entry {
     }
 
     fn bytes(&self) -> usize {
-        let Executed { outcome, trace, .. } = &self.executed;
-        let (run, diagnosis) = (&outcome.run, &outcome.diagnosis);
+        let Executed { outcome: run, trace, .. } = &self.executed;
         let of_run = run.history.len() + run.checkpoints.len() + run.messages.len() + run.coverage.milestones.len();
         let counts = run.coverage.property_counts.len();
-        let items = of_run + counts + diagnosis.site_visits.len() + diagnosis.sightings.len();
+        let items = of_run + counts + run.diagnosis.site_visits.len() + run.diagnosis.sightings.len();
         self.key.len() + items * ITEM_BYTES + trace.as_ref().map_or(0, |trace| trace.len())
     }
 }
@@ -112,7 +111,7 @@ impl Cache {
     /// Gives an entry these outputs of another execution, if that has had the same events.
     pub(super) fn complete(&mut self, query: Query<'_>, observed: &Executed, outputs: Outputs) {
         let Some(mut entry) = self.remove(query) else { return };
-        if entry.executed.outcome.run.digest == observed.outcome.run.digest {
+        if entry.executed.outcome.digest == observed.outcome.digest {
             entry.outputs = outputs;
             entry.executed.trace.clone_from(&observed.trace);
             entry.executed.provenance.clone_from(&observed.provenance);

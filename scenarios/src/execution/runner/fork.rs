@@ -2,16 +2,16 @@
 
 use shaketable_sim::plan::Fork;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Checkpoint;
+use shaketable_sim::run::{Checkpoint, Run};
 
 use super::Runner;
 use crate::execution::run_once::Subject;
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::executions::Purpose;
 use crate::runtime::{Cancelled, RunCost};
 
 /// Continues a run, with all later randomness drawn from this seed.
-pub(crate) type Continuation<'a> = &'a dyn Fn(Seed) -> Result<Outcome<AnyService>, Cancelled>;
+pub(crate) type Continuation<'a> = &'a dyn Fn(Seed) -> Result<Run<AnyService>, Cancelled>;
 
 impl Runner<'_> {
     /// Runs a seed until this many events have happened. Then calls `then` with that checkpoint.
@@ -26,7 +26,7 @@ impl Runner<'_> {
         let subject = Subject { scenario: &drawn, ..subject };
         if drawn.runtime.cost() == RunCost::Milliseconds {
             subject.fork_drawn(seed, events, &mut |moment, rest| {
-                then(moment, &|other| if self.is_over() { Err(Cancelled) } else { Ok(rest(Some(other)).into()) });
+                then(moment, &|other| if self.is_over() { Err(Cancelled) } else { Ok(rest(Some(other))) });
             });
             return Ok(());
         }

@@ -12,12 +12,13 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
 use shaketable_sim::trace::{Sink, TextSink, json};
 
 use super::evidence;
 use super::host_limits;
 use super::run_once::Subject;
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::executions::{Purpose, cost_of};
 use crate::runtime::provenance::Provenance;
 use crate::runtime::{Cancelled, ControlRun, RunControl, RunCost, workers};
@@ -53,7 +54,7 @@ pub(crate) struct Experiment<'a> {
 /// The result of an [`Experiment`].
 #[derive(Clone)]
 pub(crate) struct Executed {
-    pub(crate) outcome: Outcome<AnyService>,
+    pub(crate) outcome: Run<AnyService>,
     /// The events, one per line, if they were wanted and are not too many.
     pub(crate) trace: Option<Arc<String>>,
     pub(crate) provenance: Option<Provenance>,
@@ -114,7 +115,7 @@ impl Runner<'_> {
         subject: Subject<'_>,
         seed: Seed,
         purpose: Purpose,
-    ) -> Result<Outcome<AnyService>, Cancelled> {
+    ) -> Result<Run<AnyService>, Cancelled> {
         Ok(self.run(Experiment { subject, seed, purpose, outputs: Outputs::NONE })?.outcome)
     }
 
@@ -160,7 +161,7 @@ impl Runner<'_> {
     }
 
     /// Executes a run from the start on the calling thread, and passes on its trace as it grows.
-    pub(super) fn stream(subject: Subject<'_>, seed: Seed, trace: TextSink<'_>) -> Outcome<AnyService> {
+    pub(super) fn stream(subject: Subject<'_>, seed: Seed, trace: TextSink<'_>) -> Run<AnyService> {
         let drawn = subject.scenario.drawn(seed);
         let subject = Subject { scenario: &drawn, ..subject };
         let mut outcome = subject.execute_drawn(seed, Some(trace));
@@ -215,30 +216,30 @@ impl Runner<'_> {
         self,
         subject: Subject<'_>,
         seed: Seed,
-        outcome: &mut Outcome<AnyService>,
+        run: &mut Run<AnyService>,
         reuse: Reuse,
     ) -> Result<(), Cancelled> {
         let scenario = subject.scenario;
-        let is_restored = outcome.diagnosis.is_restored;
-        let mut is_limited = host_limits::may_have_ended(outcome);
-        let mut cost = if scenario.runtime.cost() == RunCost::Seconds { cost_of(&outcome.run) } else { 0 };
+        let is_restored = run.diagnosis.is_restored;
+        let mut is_limited = host_limits::may_have_ended(run);
+        let mut cost = if scenario.runtime.cost() == RunCost::Seconds { cost_of(run) } else { 0 };
         let execute = &mut |ControlRun { plan, args, seed }| {
             let scenario = Scenario { plan, config: args, ..scenario.clone() };
             let subject = Subject { scenario: &scenario, ..subject };
             let experiment = Experiment { subject, seed, purpose: Purpose::Control, outputs: Outputs::NONE };
             let control = self.execute(experiment, reuse)?.outcome;
             is_limited |= host_limits::may_have_ended(&control);
-            cost += cost_of(&control.run);
+            cost += cost_of(&control);
             Ok(control)
         };
         let recorded_cause = scenario.recorded.as_ref().and_then(|recorded| recorded.cause.as_ref());
         let run_control = RunControl { execute, is_saved_case: scenario.recorded.is_some(), recorded_cause };
-        scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, run_control)?;
-        (outcome.diagnosis.is_restored, outcome.diagnosis.cost) = (is_restored, cost);
+        scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), run, run_control)?;
+        (run.diagnosis.is_restored, run.diagnosis.cost) = (is_restored, cost);
         if is_limited {
-            outcome.run.coverage.evidence.host_limit = true;
+            run.coverage.evidence.host_limit = true;
         }
-        evidence::record(scenario, &mut outcome.run);
+        evidence::record(scenario, run);
         Ok(())
     }
 }
@@ -248,9 +249,9 @@ pub(crate) fn unlimited<T>(result: Result<T, Cancelled>) -> T {
     result.expect("a runner without limits cancels nothing")
 }
 
-fn count(purpose: Purpose, outcome: &Outcome<AnyService>) {
-    purpose.charge(1, cost_of(&outcome.run));
-    Purpose::Control.charge(outcome.diagnosis.repetitions, cost_of(&outcome.run));
+fn count(purpose: Purpose, run: &Run<AnyService>) {
+    purpose.charge(1, cost_of(run));
+    Purpose::Control.charge(run.diagnosis.repetitions, cost_of(run));
 }
 
 /// Executes a drawn scenario on the calling thread, and collects its outputs.

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
+use shaketable_sim::run::Run;
 use shaketable_sim::world::Watch;
 
 use super::*;
@@ -25,7 +26,7 @@ impl Runtime for Counting {
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Outcome<AnyService> {
+    ) -> Run<AnyService> {
         self.executions.fetch_add(1, Ordering::Relaxed);
         protocol.execute(setting, watch, trace)
     }
@@ -53,7 +54,7 @@ fn executes((runtime, scenario): &(&Counting, Scenario), seed: u64, purpose: Pur
     let before = runtime.executions.load(Ordering::Relaxed);
     let experiment = Experiment { subject: Subject::own(scenario), seed: Seed(seed), purpose, outputs };
     let executed = unlimited(Runner::UNLIMITED.run(experiment));
-    assert_eq!(executed.outcome.run.seed, Seed(seed));
+    assert_eq!(executed.outcome.seed, Seed(seed));
     assert!(executed.trace.is_some() || !outputs.trace);
     runtime.executions.load(Ordering::Relaxed) > before
 }
@@ -125,8 +126,8 @@ fn an_edited_or_new_file_is_never_answered_from_the_cache() {
     let path = folder.write("s.toml", text);
     let cause = || {
         let scenario = read(&path, &Tables::shipped(), false).expect("a valid scenario");
-        let outcome = Subject::own(&scenario).execute(Seed(0));
-        crate::runtime::cause::Cause::of(&outcome.diagnosis).expect("a cause").to_string()
+        let run = Subject::own(&scenario).execute(Seed(0));
+        crate::runtime::cause::Cause::of(&run.diagnosis).expect("a cause").to_string()
     };
     script("old");
     // Only the check of the host can refuse a scenario that is valid without being run.

@@ -6,12 +6,13 @@ use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::history::{Operation, Outcome as Ended};
 use shaketable_sim::id::{Endpoint, NodeId};
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::run::Run;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::programs::spec::program::{Program, READY};
 use crate::programs::spec::service::NetworkMode;
-use crate::registry::{AnyService, Outcome, Setting};
+use crate::registry::{AnyService, Setting};
 use crate::runtime::Driver;
 use crate::runtime::provenance::targets;
 
@@ -21,44 +22,38 @@ const STOPS: [&str; 3] = ["crash", "kill", "terminate"];
 type Call = Operation<AnyService>;
 
 /// Adds the evidence of a passing run, and its gaps.
-pub(in crate::programs) fn add(
-    program: &Program,
-    driver: Driver,
-    setting: &Setting<'_>,
-    outcome: &mut Outcome<AnyService>,
-) {
+pub(in crate::programs) fn add(program: &Program, driver: Driver, setting: &Setting<'_>, run: &mut Run<AnyService>) {
     // Maelstrom defines its own workloads.
     if program.maelstrom.is_some() {
         return;
     }
     let nodes = setting.plan.nodes;
     if driver == Driver::Programs {
-        let workloads = unverified_workloads(program, nodes, outcome);
+        let workloads = unverified_workloads(program, nodes, run);
         let remedy =
             "if one is a workload that outlasts the run, state `jobs` and `jobs-within` in [program.discovery]";
         let reason = "services that have no clients, have checked nothing and have not ended";
-        list_gap(("unfinished-services", reason, remedy), program, nodes, &workloads, outcome);
+        list_gap(("unfinished-services", reason, remedy), program, nodes, &workloads, run);
     } else {
-        discount_unused_nodes(program, nodes, outcome);
+        discount_unused_nodes(program, nodes, run);
     }
     // Reports compare this count with that of the runs with effective faults.
-    if outcome.run.coverage.faults_acted == 0 {
-        outcome.run.coverage.tests_before_faults = None;
+    if run.coverage.faults_acted == 0 {
+        run.coverage.tests_before_faults = None;
     }
-    let unflushed = outcome.diagnosis.unflushed.iter().copied().collect();
+    let unflushed = run.diagnosis.unflushed.iter().copied().collect();
     let reason = "machines whose programs may hold assertions in a buffer";
-    list_gap(("buffered-assertions", reason, "flush each record"), program, nodes, &unflushed, outcome);
+    list_gap(("buffered-assertions", reason, "flush each record"), program, nodes, &unflushed, run);
 
-    let run = &outcome.run;
     let stops: Vec<Instant> = run.applied.iter().filter(|fault| is_stop(fault)).map(|fault| fault.at).collect();
     let is_checked = |stop: &Instant| match driver {
         Driver::Clients if setting.workload.name == "bank" => keeps_balances(&run.history, *stop),
         Driver::Clients => rereads_data(program, (&run.history, &run.applied), *stop),
-        Driver::Commands(_) | Driver::Programs => outcome.diagnosis.evaluations.iter().any(|(_, at)| at > stop),
+        Driver::Commands(_) | Driver::Programs => run.diagnosis.evaluations.iter().any(|(_, at)| at > stop),
     };
     let has_obligation = stops.iter().any(is_checked);
-    outcome.run.coverage.evidence.has_stop += u64::from(driver == Driver::Clients && !stops.is_empty());
-    outcome.run.coverage.evidence.obligation_checked += u64::from(has_obligation);
+    run.coverage.evidence.has_stop += u64::from(driver == Driver::Clients && !stops.is_empty());
+    run.coverage.evidence.obligation_checked += u64::from(has_obligation);
 }
 
 fn list_gap(
@@ -66,12 +61,12 @@ fn list_gap(
     program: &Program,
     count: usize,
     nodes: &BTreeSet<NodeId>,
-    outcome: &mut Outcome<AnyService>,
+    run: &mut Run<AnyService>,
 ) {
     // One remark for each, because the set may differ between runs.
     for node in nodes {
         let reason = format!("{heading}: {}", program.name(node.index(), count));
-        Remark::new(RemarkClass::Gap, kind, &reason, remedy).add_to(&mut outcome.run.coverage);
+        Remark::new(RemarkClass::Gap, kind, &reason, remedy).add_to(&mut run.coverage);
     }
 }
 
@@ -113,31 +108,31 @@ fn keeps_balances(history: &[Call], stop: Instant) -> bool {
 }
 
 /// Returns whether a check other than that of exits depends on a node by itself.
-fn is_checked(program: &Program, nodes: usize, node: NodeId, outcome: &Outcome<AnyService>) -> bool {
+fn is_checked(program: &Program, nodes: usize, node: NodeId, run: &Run<AnyService>) -> bool {
     let software = program.software(node.index(), nodes);
     software.service.health_check.is_some()
         || software.has_pattern(READY.name)
         || !software.log_properties.0.is_empty()
         || (program.is_consensus_member(node, nodes) && program.checks_consensus())
         || !program.discovery.probes_of(node).is_empty()
-        || outcome.diagnosis.evaluations.iter().any(|(machine, _)| *machine == node)
+        || run.diagnosis.evaluations.iter().any(|(machine, _)| *machine == node)
 }
 
 /// Returns the services of a harness that may be workloads whose checks come after the run.
-fn unverified_workloads(program: &Program, nodes: usize, outcome: &Outcome<AnyService>) -> BTreeSet<NodeId> {
+fn unverified_workloads(program: &Program, nodes: usize, run: &Run<AnyService>) -> BTreeSet<NodeId> {
     // Without properties, another remark lists all unchecked services.
-    let is_harness = !outcome.diagnosis.evaluations.is_empty() || program.log_properties().next().is_some();
+    let is_harness = !run.diagnosis.evaluations.is_empty() || program.log_properties().next().is_some();
     let is_unverified = |node: &NodeId| {
         let service = &program.software(node.index(), nodes).service;
         let has_ended = service.rules.is_setup_job || program.discovery.jobs.contains(node);
-        let is_known = outcome.diagnosis.servers.contains(node) || is_checked(program, nodes, *node, outcome);
+        let is_known = run.diagnosis.servers.contains(node) || is_checked(program, nodes, *node, run);
         service.rules.is_service && !has_ended && !is_known
     };
     NodeId::all(nodes).filter(|_| is_harness).filter(is_unverified).collect()
 }
 
 /// Returns the nodes that the workload or a check depends on, directly or through other nodes.
-fn used_nodes(program: &Program, nodes: usize, outcome: &Outcome<AnyService>) -> BTreeSet<NodeId> {
+fn used_nodes(program: &Program, nodes: usize, run: &Run<AnyService>) -> BTreeSet<NodeId> {
     let steps = program.operations.iter().flat_map(|templates| &templates.operations).flat_map(|one| &one.steps);
     let requested: BTreeSet<NodeId> = steps.flat_map(|step| step.nodes.iter().copied()).collect();
     // Files and sockets that machines share carry no packets.
@@ -146,12 +141,12 @@ fn used_nodes(program: &Program, nodes: usize, outcome: &Outcome<AnyService>) ->
         .any(|node| matches!(software(node).service.network.mode, NetworkMode::Host | NetworkMode::Of(_)));
     let is_used = |node: &NodeId| {
         let may_share = has_shared_sockets || !software(*node).container.mounts.is_empty();
-        may_share || requested.contains(node) || is_checked(program, nodes, *node, outcome)
+        may_share || requested.contains(node) || is_checked(program, nodes, *node, run)
     };
     let mut used: BTreeSet<NodeId> = NodeId::all(nodes).filter(is_used).collect();
     loop {
         let before = used.len();
-        for sent in &outcome.run.messages {
+        for sent in &run.messages {
             let ends = [sent.from, sent.to].map(|end| match end {
                 Endpoint::Node(node) if node.index() < nodes => Some(node),
                 _ => None,
@@ -167,10 +162,9 @@ fn used_nodes(program: &Program, nodes: usize, outcome: &Outcome<AnyService>) ->
 }
 
 /// Withdraws the effect of the faults that have reached only nodes that nothing depends on.
-fn discount_unused_nodes(program: &Program, nodes: usize, outcome: &mut Outcome<AnyService>) {
-    let used = used_nodes(program, nodes, outcome);
+fn discount_unused_nodes(program: &Program, nodes: usize, run: &mut Run<AnyService>) {
+    let used = used_nodes(program, nodes, run);
     let mut unused = BTreeSet::new();
-    let run = &mut outcome.run;
     for fault in run.applied.iter().filter(|fault| fault.acted > 0) {
         let Some(targets) = targets(&fault.args).filter(|all| all.iter().all(|node| !used.contains(node))) else {
             continue;
@@ -181,5 +175,5 @@ fn discount_unused_nodes(program: &Program, nodes: usize, outcome: &mut Outcome<
     }
     let reason = "in some runs, faults hit a node that neither the workload nor a check uses";
     let remedy = "point the workload at it, or make the servers that the tests start nodes of the scenario";
-    list_gap(("unused-nodes", reason, remedy), program, nodes, &unused, outcome);
+    list_gap(("unused-nodes", reason, remedy), program, nodes, &unused, run);
 }

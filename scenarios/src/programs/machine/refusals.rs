@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 
 use shaketable_sim::protocol::internal::{Abort, Diagnosis};
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Indecision, Verdict};
 
 use crate::programs::spec::text::printable;
 
@@ -45,13 +45,13 @@ pub(in crate::programs) fn reset() {
 pub(in crate::programs) fn apply(verdict: &mut Verdict, diagnosis: &mut Diagnosis) {
     let Refusals { allocation, feature } = FIRST.take();
     if let Some(why) = feature.filter(|_| *verdict != Verdict::Pass) {
-        *verdict = Verdict::Inconclusive(format!("{} {why}", Abort::CannotSimulate));
-        *diagnosis = Diagnosis { abort: Some(Abort::CannotSimulate), ..Diagnosis::default() };
+        *verdict = Verdict::aborted(Abort::CannotSimulate, format!("{} {why}", Abort::CannotSimulate));
+        *diagnosis = Diagnosis::default();
         return;
     }
     match (verdict, allocation) {
         (Verdict::Violation(violation), Some(refusal)) => violation.story.push(refusal),
-        (Verdict::Inconclusive(why), Some(refusal)) => *why += &format!("\n{refusal}"),
+        (Verdict::Inconclusive(Indecision { why, .. }), Some(refusal)) => *why += &format!("\n{refusal}"),
         _ => {}
     }
 }

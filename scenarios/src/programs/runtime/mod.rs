@@ -35,7 +35,7 @@ use super::spec::test_commands::selection;
 use super::startup::boot::{Booted, boot};
 use super::startup::rehearsal::{Problem, rehearse};
 use super::workload::{maelstrom, test_commands};
-use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
+use crate::registry::{AnyService, ProtocolType, Setting};
 use crate::runtime::cause::{Cause, NeededFault};
 use crate::runtime::executions::Purpose;
 use crate::runtime::identity::SystemIdentity;
@@ -117,9 +117,9 @@ impl Supervised {
     }
 
     /// Masks the secrets in a result, and derives the cause of its violation.
-    fn conclude_cause(&self, outcome: &mut Outcome<AnyService>, needed_fault: Option<NeededFault>) {
-        let Outcome { run, diagnosis } = outcome;
-        self.redaction().mask_results(run, diagnosis);
+    fn conclude_cause(&self, run: &mut Run<AnyService>, needed_fault: Option<NeededFault>) {
+        self.redaction().mask_results(run);
+        let diagnosis = &mut run.diagnosis;
         let symptom = diagnosis.symptom.as_ref().filter(|_| matches!(run.verdict, Verdict::Violation(_)));
         // The control of a suite has named the cause already.
         let cause = Cause::of(diagnosis).cloned().or_else(|| symptom.map(cause::from_symptom)).unwrap_or_default();
@@ -148,7 +148,7 @@ impl Runtime for Supervised {
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Outcome<AnyService> {
+    ) -> Run<AnyService> {
         #[cfg(unix)]
         super::explain::host_causes::note_start();
         let mut args = Cow::Borrowed(setting.args);
@@ -174,7 +174,7 @@ impl Runtime for Supervised {
         };
         refusals::reset();
         let mut outcome = self.inputs.track(run);
-        refusals::apply(&mut outcome.run.verdict, &mut outcome.diagnosis);
+        refusals::apply(&mut outcome.verdict, &mut outcome.diagnosis);
         outcome.diagnosis.is_restored = usage.end();
         self.keep_recording(setting, &outcome.diagnosis);
         outcome
@@ -194,15 +194,14 @@ impl Runtime for Supervised {
     fn conclude(
         &self,
         setting: &Setting<'_>,
-        outcome: &mut Outcome<AnyService>,
+        run: &mut Run<AnyService>,
         run_control: RunControl<'_>,
     ) -> Result<(), Cancelled> {
-        let needed_fault = controls::apply(&self.program, *setting, outcome, run_control)?;
-        requests::report(&mut outcome.diagnosis);
-        if outcome.run.verdict == Verdict::Pass {
-            evidence::add(&self.program, self.driver(), setting, outcome);
+        let needed_fault = controls::apply(&self.program, *setting, run, run_control)?;
+        requests::report(&mut run.diagnosis);
+        if run.verdict == Verdict::Pass {
+            evidence::add(&self.program, self.driver(), setting, run);
         }
-        let run = &mut outcome.run;
         if run.verdict == Verdict::Pass {
             remarks::add(&self.program, setting, &mut run.coverage);
             if test_commands::is_self_driven(&self.program, setting) {
@@ -211,7 +210,7 @@ impl Runtime for Supervised {
         }
         maelstrom::name_n0(setting, &mut run.verdict);
         self.conclude_properties(setting, run);
-        self.conclude_cause(outcome, needed_fault);
+        self.conclude_cause(run, needed_fault);
         Ok(())
     }
 

@@ -68,9 +68,9 @@ impl Supervised {
             return Some(Arc::clone(&entry.recording));
         }
         let record = || {
-            let outcome = self.execute(protocol, setting, None, None);
-            Purpose::Setup.charge(1, cost_of(&outcome.run));
-            Observed::of(&outcome.diagnosis).map(|observed| Arc::clone(&observed.recording))
+            let run = self.execute(protocol, setting, None, None);
+            Purpose::Setup.charge(1, cost_of(&run));
+            Observed::of(&run.diagnosis).map(|observed| Arc::clone(&observed.recording))
         };
         if workers::is_current() && !is_observed {
             return record();

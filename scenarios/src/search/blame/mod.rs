@@ -101,7 +101,7 @@ fn measure(curve: &mut Curve, events: &[u64], failure: Failure<'_>, means: Means
                     let outcome = rest(Seed(other))?;
                     seen.of += 1;
                     seen.failing += u64::from(key.matches(&outcome));
-                    seen.undecided += u64::from(matches!(outcome.run.verdict, Verdict::Inconclusive(_)));
+                    seen.undecided += u64::from(matches!(outcome.verdict, Verdict::Inconclusive(_)));
                     Ok(seen)
                 });
             })?;

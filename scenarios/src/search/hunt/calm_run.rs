@@ -22,7 +22,7 @@ use super::sites::SitePass;
 use super::sources::{Repeat, list_seed};
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
-use crate::registry::{Abort, Outcome};
+use crate::registry::Abort;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::requests::RequestReport;
@@ -107,8 +107,8 @@ impl<'a> Hunt<'a> {
     fn plan_list(&mut self, runner: Runner<'_>, one: PreparedRun<'_>) -> Result<(), Cancelled> {
         let (lane, known) = (one.lane, self.known_failures(one.lane, one.place));
         let (hunted, one) = (&self.scenarios[lane], one.disabling(&known));
-        let Outcome { run, diagnosis } = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
-        let (state, visits) = (&mut self.state.lanes[lane], &diagnosis.site_visits);
+        let run = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
+        let (state, visits) = (&mut self.state.lanes[lane], &run.diagnosis.site_visits);
         if run.verdict != Verdict::Pass {
             let reason = "no pattern or crash site was tried, because the run without faults does not pass";
             // Reports show gaps only beside passing runs, and there may be none.
@@ -129,7 +129,7 @@ impl<'a> Hunt<'a> {
         });
         let (events, duration) = (run.coverage.events, run.end.since(Instant::ZERO));
         let profile = Profile { events, duration, writers, latencies: latencies.collect() };
-        let report = RequestReport::of(&diagnosis).cloned().unwrap_or_default();
+        let report = RequestReport::of(&run.diagnosis).cloned().unwrap_or_default();
         // A library's suite fails whenever its database does, and has no service that must recover.
         if !hunted.has_suite() || report.has_application {
             state.patterns = PatternList::new(hunted, &run, &profile, known.clone());
@@ -201,7 +201,7 @@ fn never_starts(runner: Runner<'_>, one: &PreparedRun<'_>) -> Result<bool, Cance
     }
     for group in 1..STARTUPS {
         let other = Seed(one.seed.0 + group * runtime.seeds_per_startup(config));
-        if !exits_in_startup(&runner.outcome(one.subject(), other, Purpose::Setup)?.run.verdict) {
+        if !exits_in_startup(&runner.outcome(one.subject(), other, Purpose::Setup)?.verdict) {
             return Ok(false);
         }
     }

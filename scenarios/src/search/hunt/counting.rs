@@ -1,7 +1,7 @@
 //! Takes the result of a run: checks it, saves its failure, and counts it.
 
 use shaketable_reports::{Excess, Notice};
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Indecision, Verdict};
 
 use super::known_failures::has_violated;
 use super::prepared::{Finished, PreparedRun};
@@ -121,8 +121,8 @@ impl<'a> Hunt<'a> {
                     let save = || save_excess(&self.scenarios[one.lane], &one.scenario, &attempt, self.cases);
                     lane.excess = lane.excess.take().or_else(save);
                 }
-                Verdict::Inconclusive(budget) => {
-                    Notice { abort: attempt.abort, ..Notice::new(1, seed, budget) }.add_to(&mut lane.inconclusive)
+                Verdict::Inconclusive(Indecision { why, abort, .. }) => {
+                    Notice { abort: *abort, ..Notice::new(1, seed, why) }.add_to(&mut lane.inconclusive)
                 }
             }
         } else {

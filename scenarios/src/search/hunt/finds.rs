@@ -43,7 +43,7 @@ impl Hunt<'_> {
     /// Looks up the failure of a run, as [`State::find`] does. Returns `None` if it has none.
     pub(super) fn look_up(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<Result<usize, usize>> {
         let signature = attempt.failure().filter(|_| attempt.deterministic)?.signature;
-        let cause = counted_cause(&self.state, attempt.cause.as_ref());
+        let cause = counted_cause(&self.state, attempt.cause());
         let needs = needs(&one.scenario, &attempt.run, one.origin.certainty());
         Some(
             self.state.find((&one.subject().protocol(), &signature, expects(&one.scenario, &signature), &cause), needs),
@@ -114,7 +114,7 @@ impl Hunt<'_> {
         if found.is_ok() {
             self.replace_kept(index, kept);
         } else {
-            let (expected, cause) = (expects(scenario, &signature), counted_cause(&self.state, attempt.cause.as_ref()));
+            let (expected, cause) = (expects(scenario, &signature), counted_cause(&self.state, attempt.cause()));
             self.state.finds.insert(index, Find::known(one.subject().protocol(), signature, expected, cause, kept));
         }
         // This is the cost of its confirmation.

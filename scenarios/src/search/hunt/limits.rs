@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use shaketable_reports::{Notice, Side, command};
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Indecision, Verdict};
 
 use super::Hunt;
 use super::prepared::PreparedRun;
@@ -25,7 +25,7 @@ impl Hunt<'_> {
             self.ran_away = true;
             self.troubles.push(format!("the hunt stopped early, after seed {} ran away", one.seed));
         }
-        let (Verdict::Inconclusive(why), Some(abort)) = (&attempt.run.verdict, attempt.abort) else { return };
+        let Verdict::Inconclusive(Indecision { ref why, abort: Some(abort), .. }) = attempt.run.verdict else { return };
         let Some(Notice { seeds, .. }) = self.state.lanes[one.lane].inconclusive else { return };
         if abort.exceeds_limits() && (seeds == 1 || abort == Abort::OutOfMemory) {
             let notice = Notice {

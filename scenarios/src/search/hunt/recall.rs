@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use shaketable_reports::Judgement;
 use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Set;
 use shaketable_verdicts::classes::{Certainty, Needs};
@@ -20,7 +21,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::input;
 use crate::output::terminal::tell;
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::RunCost;
 use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
@@ -59,12 +60,12 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
         let path = case.path.clone();
         let Some(recorded) = case.recorded.clone().filter(|recorded| recorded.shrunk_from.is_none()) else { continue };
         match replay_case(&case, &recorded, scenarios) {
-            Ok((expected, Outcome { run, diagnosis })) => {
+            Ok((expected, run)) => {
                 let evidence = Evidence::Case(file_name(&path));
                 // The state of an earlier release has the case without a cause.
                 let listed = state.finds.iter().find(|find| find.kept.evidence == evidence);
                 let cause =
-                    listed.map_or_else(|| counted_cause(state, Cause::of(&diagnosis)), |find| find.cause.clone());
+                    listed.map_or_else(|| counted_cause(state, Cause::of(&run.diagnosis)), |find| find.cause.clone());
                 let kept = Kept::new(&case, &run, evidence, Certainty::Likely);
                 let kept = if expected { Kept { needs: Needs::default(), ..kept } } else { kept };
                 valid.insert(file_name(&path));
@@ -143,14 +144,15 @@ fn renew(case: &Scenario, folder: &Path, tables: &Tables) -> Result<Option<Scena
     let Some(recorded) = case.recorded.as_ref().filter(|recorded| recorded.shrunk_from.is_none()) else {
         return Ok(None);
     };
-    if has_signature(&replay(case, recorded).run, &recorded.signature) {
+    if has_signature(&replay(case, recorded), &recorded.signature) {
         return Ok(None);
     }
     if case.runtime.cost() == RunCost::Seconds {
         tell(&format!("note: {} no longer fails as recorded; searching its variations\n", case.path.display()));
     }
-    let Comparison { replayed, run, cause, found, .. } =
+    let Comparison { replayed, run, found, .. } =
         compare(Runner::on_all_cores(), Subject::own(case), Seed(recorded.seed), Outputs::NONE);
+    let cause = Cause::of(&run.diagnosis).cloned();
     let Some(found) = found.filter(|_| replayed.judgement() == Judgement::StillFails) else { return Ok(None) };
     let provenance = unlimited(Runner::UNLIMITED.provenance(Subject::own(&found), run.seed));
     let text = render(&found, &run, Observed { cause, provenance });
@@ -163,7 +165,7 @@ fn renew(case: &Scenario, folder: &Path, tables: &Tables) -> Result<Option<Scena
     Ok(Some(renewed))
 }
 
-fn replay(case: &Scenario, recorded: &CaseRecord) -> Outcome<AnyService> {
+fn replay(case: &Scenario, recorded: &CaseRecord) -> Run<AnyService> {
     // The trace is for its page.
     let (subject, seed) = (Subject::own(case), Seed(recorded.seed));
     unlimited(Runner::UNLIMITED.run(Experiment { subject, seed, purpose: Purpose::Report, outputs: Outputs::TRACE }))
@@ -178,7 +180,7 @@ fn replay_case(
     case: &Scenario,
     recorded: &CaseRecord,
     scenarios: &[Scenario],
-) -> Result<(bool, Outcome<AnyService>), String> {
+) -> Result<(bool, Run<AnyService>), String> {
     let Some(origin) = &recorded.scenario else {
         return Err("it does not record its source scenario, so the expected result is unknown".to_owned());
     };
@@ -186,12 +188,11 @@ fn replay_case(
         let gone = if Path::new(origin).exists() { "is not part of this hunt" } else { "no longer exists" };
         return Err(format!("it was generated from {origin}, which {gone}"));
     };
-    let outcome = replay(case, recorded);
-    let run = &outcome.run;
-    if !has_signature(run, &recorded.signature) {
+    let run = replay(case, recorded);
+    if !has_signature(&run, &recorded.signature) {
         return Err(format!("it no longer violates {}; its verdict is now: {}", recorded.signature, run.verdict));
     }
-    Ok((expects(scenario, &recorded.signature), outcome))
+    Ok((expects(scenario, &recorded.signature), run))
 }
 
 /// Adds a violation that is known from a case, unless a simpler run is known.

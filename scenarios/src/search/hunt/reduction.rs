@@ -177,17 +177,7 @@ impl Hunt<'_> {
             return Ok(());
         }
         let (original, signature, digest) = (original.clone(), signature.clone(), run.digest);
-        let mut attempt = Attempt {
-            run,
-            deterministic: true,
-            abort: None,
-            missed_requirement: false,
-            cause: None,
-            excused: None,
-            restore: Restore::Unchecked,
-            dropped_commands: Vec::new(),
-            waits: None,
-        };
+        let mut attempt = Attempt { run, deterministic: true, restore: Restore::Unchecked };
         self.cases.confirm(runner.until_interrupt(), &scenario, &mut attempt)?;
         if !attempt.deterministic || attempt.run.digest != digest {
             return Ok(());

@@ -26,7 +26,7 @@ use shaketable_sim::time::{Instant, Span};
 use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
 use crate::runtime::{Driver, RunCost};
@@ -150,12 +150,11 @@ impl ReferenceVerdict {
 /// Returns whether a run shows the wanted failure, and how many runs it took to find out.
 fn reproduces(
     scenario: &Scenario,
-    outcome: &Outcome<AnyService>,
+    run: &Run<AnyService>,
     failure: &FailureKey,
     right: ReferenceVerdict,
 ) -> (bool, u64) {
-    let run = &outcome.run;
-    match (failure.matches(outcome), right) {
+    match (failure.matches(run), right) {
         (true, ReferenceVerdict::NoViolation) => {
             (ReferenceVerdict::of(scenario, run.seed) != ReferenceVerdict::NotChecked, 2)
         }
@@ -290,10 +289,10 @@ impl Shrinker<'_> {
                 }
                 let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
                 let (fails, cost) = reproduces(&scenario, &outcome, failure, right);
-                let fails = fails && long_wait.is_none_or(|wait| wait.is_kept_by(&outcome.run));
+                let fails = fails && long_wait.is_none_or(|wait| wait.is_kept_by(&outcome));
                 // All earlier items have begun, and later ones are no longer needed.
                 over.fetch_or(fails, Ordering::Relaxed);
-                Ok(Some((fails.then_some(outcome.run), cost, key)))
+                Ok(Some((fails.then_some(outcome), cost, key)))
             },
             |item, tried| {
                 let Some((failure, cost, key)) = tried.filter(|_| found.is_none() && *runs < runner.budget.runs) else {
@@ -343,7 +342,7 @@ impl Shrinker<'_> {
             let (fails, cost) = reproduces(&scenario, &outcome, &self.failure, self.right);
             self.runs += cost;
             if fails {
-                self.smallest = Failing { scenario, run: outcome.run };
+                self.smallest = Failing { scenario, run: outcome };
             }
         }
         // Finding the aims costs a run, and no change adds one.

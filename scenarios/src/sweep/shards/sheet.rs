@@ -101,7 +101,7 @@ impl Probe {
 }
 
 fn digest(scenario: &Scenario, seed: Seed) -> Option<u64> {
-    let run = unlimited(Runner::UNLIMITED.outcome(Subject::own(scenario), seed, Purpose::Setup)).run;
+    let run = unlimited(Runner::UNLIMITED.outcome(Subject::own(scenario), seed, Purpose::Setup));
     (!run.coverage.evidence.host_limit).then_some(run.digest)
 }
 

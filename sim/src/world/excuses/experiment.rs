@@ -11,11 +11,11 @@ use crate::faults::hosted::HOSTED_FAULTS;
 use crate::faults::protocols::PROTOCOL_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
 use crate::figures::check_bounds;
-use crate::outcome::{ClockSuspect, Diagnosis, ExcusedViolation, Outcome};
+use crate::outcome::{ClockSuspect, Diagnosis, ExcusedViolation};
 use crate::param::Value;
 use crate::plan::Plan;
 use crate::plan::guarantee::{CONVERGENCE, EVENTUAL};
-use crate::run::{Run, Verdict, Violation};
+use crate::run::{Indecision, Run, Verdict, Violation};
 use crate::spec::Spec;
 
 use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
@@ -30,7 +30,6 @@ const CLOCK_FAULTS: [&str; 2] = ["clock-jump", "clock-drift"];
 /// A run before its excuse is tested.
 pub(in crate::world) struct Attempt<S: Spec> {
     run: Run<S>,
-    diagnosis: Diagnosis,
     excuse: Option<Excuse>,
     /// The property that has not held, if an assumption may be to blame.
     broken: Option<Box<ExcusedViolation>>,
@@ -46,7 +45,7 @@ impl Core<'_> {
         let is_stalled = self.evidence.is_stalled_without_quorum;
         let has_invariant = self.nodes.as_ref().is_some_and(|nodes| nodes.doc(CONVERGENCE).is_some());
         let faults = if verdict == Verdict::Pass { Vec::new() } else { self.blamed_faults(excuse.as_ref()) };
-        let (mut run, diagnosis) = self.finish(verdict);
+        let mut run = self.finish(verdict);
         let excuse = excuse.filter(|_| was_violated || !matches!(run.verdict, Verdict::Violation(_)));
         let broken = match &run.verdict {
             Verdict::Violation(violation) if excuse.is_some() => Some(violation.signature()),
@@ -63,7 +62,7 @@ impl Core<'_> {
             _ => None,
         };
         let broken = broken.map(|signature| Box::new(ExcusedViolation { signature, faults }));
-        Attempt { run, diagnosis, excuse, broken, panic }
+        Attempt { run, excuse, broken, panic }
     }
 
     /// Returns the planned faults that an excuse blames. The checks of a history have no excuse,
@@ -109,19 +108,19 @@ impl Core<'_> {
 }
 
 impl<S: Spec> Attempt<S> {
-    fn into_outcome(mut self) -> Outcome<S> {
+    fn into_run(mut self) -> Run<S> {
         if let (Verdict::AssumptionExceeded(_), Some(broken)) = (&self.run.verdict, self.broken) {
             *self.run.coverage.evidence.broken.of(broken.signature.clone()) += 1;
-            self.diagnosis.excused = Some(broken);
+            self.run.diagnosis.excused = Some(broken);
         }
-        self.panic.map_or(Outcome { run: self.run, diagnosis: self.diagnosis }, |panic| panic::resume_unwind(panic))
+        self.panic.map_or(self.run, |panic| panic::resume_unwind(panic))
     }
 
     /// Leaves an excuse that only explains the violation to the caller's control runs.
     fn suspect_clocks(&mut self, plan: &Plan) {
         if let Some(excuse) = self.excuse.take_if(|excuse| excuse.only_explains) {
             let control = remedied(plan, &self.run.applied, &excuse.remedies);
-            self.diagnosis.clock_suspect = Some(Box::new(ClockSuspect { faults: excuse.why, control }));
+            self.run.diagnosis.clock_suspect = Some(Box::new(ClockSuspect { faults: excuse.why, control }));
         }
     }
 }
@@ -130,27 +129,27 @@ impl<S: Spec> Blueprint<'_, S> {
     /// See [`run`](crate::world::run).
     pub(crate) fn run(&self, trace: Option<Sink<'_>>) -> Run<S> {
         match trace {
-            Some(sink) => self.run_with_text(Some(&mut |line| sink(json::parse(line)))).run,
-            None => self.run_with_text(None).run,
+            Some(sink) => self.run_with_text(Some(&mut |line| sink(json::parse(line)))),
+            None => self.run_with_text(None),
         }
     }
 
     #[inline(never)]
-    pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Outcome<S> {
+    pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Run<S> {
         // A trace must show the run that is reported, which is known only after the experiment.
         let late_trace = trace.take_if(|_| self.build().may_be_excused());
         let (mut result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
         if late_trace.is_some() {
             self.attempt(plan.as_ref().unwrap_or(self.plan), late_trace);
-            result.diagnosis.repetitions += 1;
+            result.run.diagnosis.repetitions += 1;
         }
-        result.into_outcome()
+        result.into_run()
     }
 
     /// Concludes a continuation of a fork. `plan` is equivalent to it.
     pub(in crate::world) fn conclude(&self, mut attempt: Attempt<S>, plan: &Plan) -> Run<S> {
         attempt.suspect_clocks(plan);
-        self.test_excuse(attempt, plan).0.into_outcome().run
+        self.test_excuse(attempt, plan).0.into_run()
     }
 
     fn attempt(&self, plan: &Plan, trace: Option<TextSink<'_>>) -> Attempt<S> {
@@ -175,7 +174,7 @@ impl<S: Spec> Blueprint<'_, S> {
                 None => break again,
             }
         };
-        again.diagnosis.repetitions = repetitions;
+        again.run.diagnosis.repetitions = repetitions;
         let why = match &first.run.verdict {
             // The property of a panic is only its location.
             Verdict::Violation(violation) if violation.check == "panic" => format!("{} (panic)", excuse.why),
@@ -189,19 +188,20 @@ impl<S: Spec> Blueprint<'_, S> {
                 ));
                 return (again, Some(plan));
             }
-            Verdict::Inconclusive(budget) => {
-                Verdict::Inconclusive(format!("{why}; the rerun without that fault is inconclusive: {budget}"))
+            Verdict::Inconclusive(Indecision { why: budget, .. }) => {
+                Verdict::inconclusive(format!("{why}; the rerun without that fault is inconclusive: {budget}"))
             }
             Verdict::Pass | Verdict::AssumptionExceeded(_) => Verdict::AssumptionExceeded(why),
         };
-        let (waits, dropped_commands) = (first.diagnosis.waits.take(), take(&mut first.diagnosis.dropped_commands));
-        let figures = first.diagnosis.figures.take();
+        let (waits, dropped_commands) =
+            (first.run.diagnosis.waits.take(), take(&mut first.run.diagnosis.dropped_commands));
+        let figures = first.run.diagnosis.figures.take();
         let measured = figures.as_ref().zip(waits.as_ref());
         if let Some(exceeded) = measured.and_then(|(figures, waits)| check_bounds(&plan, figures, waits, first.run.end))
         {
             first.run.verdict = Verdict::Violation(exceeded);
         }
-        (first.panic, first.diagnosis) =
+        (first.panic, first.run.diagnosis) =
             (None, Diagnosis { repetitions, waits, figures, dropped_commands, ..Diagnosis::default() });
         (first, None)
     }

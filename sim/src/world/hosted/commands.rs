@@ -161,7 +161,7 @@ impl Core<'_> {
                 self.invoke(slot);
             }
             CommandStep::Signal(machine, control) => self.signal(machine, control),
-            CommandStep::Inconclusive(why) => self.stop(Verdict::Inconclusive(why)),
+            CommandStep::Inconclusive(why) => self.stop(Verdict::inconclusive(why)),
             CommandStep::Finish => {
                 self.count_early_end();
                 self.signal(NodeId::at(self.plan.nodes), Control::FinishTests);

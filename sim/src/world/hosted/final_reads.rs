@@ -46,7 +46,7 @@ impl Core<'_> {
     pub(super) fn check_final_reads(&mut self) -> Option<Verdict> {
         let since = self.healed.as_ref().and(self.final_reads_start())?;
         let missing = self.missing_reads(since, None).filter(|&missing| missing > 0)?;
-        Some(Verdict::Inconclusive(format!(
+        Some(Verdict::inconclusive(format!(
             "{missing} final reads did not complete; raise `give-up` in [clients], or use fewer keys"
         )))
     }
@@ -94,7 +94,7 @@ impl Core<'_> {
         let has_ended = |index: &usize| self.clients.iter().all(|client| client.waits_for() != Some(*index));
         let history = (0..self.operations.len()).rev().filter(has_ended).map(|index| self.operations.get(index));
         let failed = history.take_while(|op| op.invoked > since + bound).find(|op| op.is_read && !op.returned)?;
-        Some(Verdict::Inconclusive(format!(
+        Some(Verdict::inconclusive(format!(
             "the final reads began at {since}, and one still failed at {}, after the recovery bound of {bound}",
             failed.invoked
         )))

@@ -5,10 +5,9 @@ use super::clients::Client;
 use super::{Core, Event};
 use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
-use crate::outcome::Abort;
 use crate::plan::Plan;
 use crate::protocol::hosting::{Hosting, NeededFor, Requirement};
-use crate::run::Verdict;
+use crate::run::{Abort, Verdict};
 use crate::slab::Handle;
 use crate::time::Instant;
 
@@ -153,7 +152,7 @@ impl Core<'_> {
         let is_open = match &verdict {
             Verdict::Pass => true,
             // A run that has hit a limit has no complete history.
-            Verdict::Inconclusive(_) => self.diagnosis.abort.is_none(),
+            Verdict::Inconclusive(indecision) => indecision.abort.is_none(),
             Verdict::Violation(_) | Verdict::AssumptionExceeded(_) => false,
         };
         let pending: Vec<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
@@ -185,8 +184,9 @@ impl Core<'_> {
                 Verdict::Violation(violation)
             }
             (Some(missed), _) => {
-                (self.diagnosis.abort, self.diagnosis.missed_requirement) = (Some(Abort::CannotSimulate), true);
-                Verdict::Inconclusive(format!("{} this scenario: {}", Abort::CannotSimulate, missed.otherwise))
+                self.diagnosis.missed_requirement = true;
+                let why = format!("{} this scenario: {}", Abort::CannotSimulate, missed.otherwise);
+                Verdict::aborted(Abort::CannotSimulate, why)
             }
             (None, Verdict::Pass) => self.check_final_reads().or_else(|| self.check_writes()).unwrap_or(Verdict::Pass),
             (None, verdict) => verdict,
@@ -200,7 +200,7 @@ impl Core<'_> {
         let mut writes = history.take_while(|op| op.invoked >= since).filter(|op| !op.is_read);
         let count = writes.try_fold(0, |count, op| (!op.returned).then_some(count + 1))?;
         (count >= MIN_FAILURES && !self.has_test_commands())
-            .then(|| Verdict::Inconclusive(format!("none of the {count} writes since {since} has succeeded")))
+            .then(|| Verdict::inconclusive(format!("none of the {count} writes since {since} has succeeded")))
     }
 
     /// Adds a note of a node to the trace. The log lines of a program are part of the digest.

@@ -124,7 +124,7 @@ impl Core<'_> {
                 self.advance_after();
                 self.end += POLL;
             }
-            Unfinished::Inconclusive(why) => self.stop(Verdict::Inconclusive(why)),
+            Unfinished::Inconclusive(why) => self.stop(Verdict::inconclusive(why)),
             Unfinished::Violated(invariant, story, symptom) => {
                 self.diagnosis.symptom = Some(symptom);
                 let violation = InvariantViolation::new(invariant, story);

@@ -2,9 +2,8 @@
 
 use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::id::NodeId;
-use crate::outcome::Abort;
 use crate::protocol::internal::{PowerLoss, Remark, RemarkClass};
-use crate::run::Violation;
+use crate::run::{Abort, Violation};
 use crate::time::{Instant, Ppm};
 use crate::world::Core;
 use crate::world::excuses::LossCause;

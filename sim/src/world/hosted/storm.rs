@@ -12,8 +12,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use crate::id::NodeId;
-use crate::outcome::Abort;
 use crate::rng::Delay;
+use crate::run::Abort;
 use crate::slab::Handle;
 use crate::sort::CompactSort;
 use crate::sorted::{Map, Set};

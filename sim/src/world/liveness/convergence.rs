@@ -22,7 +22,7 @@ impl Core<'_> {
         let is_compared = |node: &NodeId| self.machines[node.index()].up && recovered.is_some_and(|n| n.contains(node));
         let replicas: Vec<NodeId> = self.replicas().into_iter().filter(is_compared).collect();
         if replicas.len() < 2 {
-            return Verdict::Inconclusive("convergence needs two healthy replicas after the heal".to_owned());
+            return Verdict::inconclusive("convergence needs two healthy replicas after the heal");
         }
         let Some(differences) = self.nodes().divergence(&replicas) else { return Verdict::Pass };
         let quiet = self.end.since(self.quiet_since());

@@ -189,12 +189,11 @@ impl Core<'_> {
             Verdict::Pass => true,
             // A stall after a fault can explain a missing milestone.
             Verdict::Inconclusive(_) => {
-                self.diagnosis.abort.is_none() || (self.diagnosis.missed_requirement && self.has_effective_fault())
+                verdict.abort().is_none() || (self.diagnosis.missed_requirement && self.has_effective_fault())
             }
             Verdict::AssumptionExceeded(_) => false,
         };
         if is_open && (self.wait_for_final_reads(heal.at) || self.start_overtime()) {
-            self.diagnosis.abort = None;
             return true;
         }
         self.decide(verdict)
@@ -283,7 +282,7 @@ impl Core<'_> {
             // A script has its own reads, which cannot be repeated.
             let mut history = (0..self.operations.len()).map(|index| self.operations.get(index));
             if !history.any(|op| op.invoked >= last && violation.about.contains(&op.id)) {
-                *verdict = Verdict::Inconclusive(format!(
+                *verdict = Verdict::inconclusive(format!(
                     "{}; the clients stopped less than {} after the heal, so the cluster might still recover; add \
                      later operations, or set a shorter `within` in [heal]",
                     violation.story.first().map_or("", String::as_str),

@@ -3,7 +3,7 @@
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::RemarkClass;
-use shaketable_sim::run::{self, Coverage};
+use shaketable_sim::run::{self, Coverage, Run};
 use shaketable_verdicts::Step;
 use shaketable_verdicts::controls::Review;
 use shaketable_verdicts::controls::failure::{self, Condition, Control, Facts, Verdict};
@@ -12,7 +12,7 @@ use super::Examination;
 use super::clock_stalls::catch_ups;
 use crate::programs::keys::{CLOCK_FAULT_ADVICE, FILE_SYSTEM, SYNC_STARTUP};
 use crate::programs::workload::test_commands::driver;
-use crate::registry::{Abort, AnyService, Diagnosis, Outcome};
+use crate::registry::{Abort, AnyService, Diagnosis};
 use crate::runtime::cause::NeededFault;
 use crate::runtime::{Cancelled, Driver, story};
 
@@ -22,14 +22,13 @@ const WITHOUT_CLOCK_FAULTS: Control = Control::Without(Condition::ClockFault);
 /// Returns the kind of fault that the violation needs, if a system may be meant to fail that way.
 /// If the review of a pass `has_found` the violation, a passing control needs that review too.
 pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Option<NeededFault>, Cancelled> {
-    let run::Verdict::Violation(violation) = run.outcome.run.verdict.clone() else { return Ok(None) };
+    let run::Verdict::Violation(violation) = run.outcome.verdict.clone() else { return Ok(None) };
     // Clients define the service that a system promises, so a stall remains a violation for them.
     let may_stall = driver(run.program) != Driver::Clients;
-    let catch_ups =
-        if may_stall { catch_ups(run.with_injected_faults(), &run.outcome.run, &violation) } else { Vec::new() };
+    let catch_ups = if may_stall { catch_ups(run.with_injected_faults(), run.outcome, &violation) } else { Vec::new() };
     let missed_milestone = run.outcome.diagnosis.missed_requirement;
     let mut review = Review::new(Facts { missed_milestone, catch_ups: catch_ups.len(), conditions: run.conditions() });
-    let mut controls: Vec<(Control, Outcome<AnyService>)> = Vec::new();
+    let mut controls: Vec<(Control, Run<AnyService>)> = Vec::new();
     let verdict = loop {
         let control = match review.step() {
             Step::Run(control) => control,
@@ -42,15 +41,15 @@ pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Optio
         };
         let outcome = if has_found { run.execute_reviewed(&plan, &args)? } else { run.execute(plan, args)? };
         let usual = controls.iter().find(|(known, _)| *known == WITHOUT_CLOCK_FAULTS);
-        review.record(match (&outcome.run.verdict, control, usual) {
+        review.record(match (&outcome.verdict, control, usual) {
             (run::Verdict::Pass, Control::CatchUp(index), Some((_, usual)))
-                if catch_ups[index].shows_stall(&outcome.run, &usual.run) =>
+                if catch_ups[index].shows_stall(&outcome, usual) =>
             {
                 failure::Outcome::PassedAfterStall
             }
             (run::Verdict::Pass, ..) => failure::Outcome::Passed,
             (run::Verdict::Violation(other), ..) if other.at < violation.at => failure::Outcome::FailedEarlier,
-            _ if outcome.diagnosis.abort == Some(Abort::CannotSimulate) => failure::Outcome::Aborted,
+            _ if outcome.verdict.abort() == Some(Abort::CannotSimulate) => failure::Outcome::Aborted,
             _ => failure::Outcome::Other,
         });
         controls.push((control, outcome));
@@ -59,7 +58,7 @@ pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Optio
     match verdict {
         Verdict::Misconfigured => {
             let control = outcome_of(Control::WithoutFaults).expect("the verdict rests on it");
-            (run.outcome.run.verdict, run.outcome.diagnosis) = (control.run.verdict, control.diagnosis);
+            (run.outcome.verdict, run.outcome.diagnosis) = (control.verdict, control.diagnosis);
         }
         Verdict::Stall(index) => {
             run.report_stall(outcome_of(Control::CatchUp(index)).expect("the verdict rests on it"))
@@ -75,7 +74,7 @@ pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Optio
 
 impl Examination<'_> {
     fn conditions(&self) -> Vec<Condition> {
-        let Outcome { run, diagnosis } = &*self.outcome;
+        let (run, diagnosis) = (&*self.outcome, &self.outcome.diagnosis);
         let is_posix = self.setting.args.get(FILE_SYSTEM) != Some(&Value::Choice("ext4"));
         let all = [
             (Condition::ClockFault, diagnosis.clock_suspect.is_some()),
@@ -100,14 +99,14 @@ impl Examination<'_> {
         }
     }
 
-    fn report_stall(&mut self, control: Outcome<AnyService>) {
+    fn report_stall(&mut self, control: Run<AnyService>) {
         const REASON: &str = "a service stalls after its clock is set back, until the clock has caught up";
         const REMEDY: &str = "use a monotonic clock for timers, or set `relies-on-clock = true` in [program]";
         // The counts of the control run lack the violation, and have the checks after it.
-        let Outcome { run: own, diagnosis } = &mut *self.outcome;
+        let own = &mut *self.outcome;
         own.verdict = run::Verdict::Pass;
-        own.coverage = Coverage { events: own.coverage.events, ..control.run.coverage };
-        *diagnosis = Diagnosis { is_restored: diagnosis.is_restored, ..control.diagnosis };
+        own.coverage = Coverage { events: own.coverage.events, ..control.coverage };
+        own.diagnosis = Diagnosis { is_restored: own.diagnosis.is_restored, ..control.diagnosis };
         self.remark(RemarkClass::Advice, "clock-stall", REASON, REMEDY);
     }
 
@@ -145,20 +144,20 @@ impl Examination<'_> {
             // One bug may need it in some runs and not in others.
             Condition::PosixModel => return None,
         };
-        if let run::Verdict::Violation(violation) = &mut self.outcome.run.verdict {
+        if let run::Verdict::Violation(violation) = &mut self.outcome.verdict {
             story::extend_lead(&mut violation.story, lines);
         }
         Some(cause)
     }
 
-    fn report_file_system(&mut self, on_ext4: Option<Outcome<AnyService>>) {
-        let line = match on_ext4.map(|control| control.run.verdict) {
+    fn report_file_system(&mut self, on_ext4: Option<Run<AnyService>>) {
+        let line = match on_ext4.map(|control| control.verdict) {
             None if !self.outcome.diagnosis.after_power_loss => return,
             None => "ext4 with default options can do this".to_owned(),
             Some(run::Verdict::Pass) => "this needs the POSIX model; the same run passes on ext4".to_owned(),
             Some(other) => format!("found with the POSIX model; the same run on ext4 ends with: {other}"),
         };
-        if let run::Verdict::Violation(violation) = &mut self.outcome.run.verdict {
+        if let run::Verdict::Violation(violation) = &mut self.outcome.verdict {
             violation.story.push(format!("file system: {line}"));
         }
     }

@@ -9,20 +9,20 @@ use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::{HOSTED_FAULTS, Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::{Instant, Span};
 
 use super::requests::applications;
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::program::Program;
-use crate::registry::{AnyService, Outcome, Setting};
+use crate::registry::{AnyService, Setting};
 use crate::runtime::cause::NeededFault;
 use crate::runtime::{Cancelled, ControlRun, RunControl};
 
 pub(super) struct Examination<'a> {
     pub(super) program: &'a Program,
     pub(super) setting: Setting<'a>,
-    pub(super) outcome: &'a mut Outcome<AnyService>,
+    pub(super) outcome: &'a mut Run<AnyService>,
     pub(super) run_control: RunControl<'a>,
 }
 
@@ -31,11 +31,11 @@ pub(super) struct Examination<'a> {
 pub(in crate::programs) fn apply<'a>(
     program: &'a Program,
     setting: Setting<'a>,
-    outcome: &'a mut Outcome<AnyService>,
+    outcome: &'a mut Run<AnyService>,
     RunControl { execute, is_saved_case, recorded_cause }: RunControl<'_>,
 ) -> Result<Option<NeededFault>, Cancelled> {
     let run_control = RunControl { execute, is_saved_case, recorded_cause };
-    let has_passed = outcome.run.verdict == Verdict::Pass;
+    let has_passed = outcome.verdict == Verdict::Pass;
     let mut run = Examination { program, setting, outcome, run_control };
     if has_passed {
         pass::review(&mut run)?;
@@ -44,25 +44,20 @@ pub(in crate::programs) fn apply<'a>(
 }
 
 impl Examination<'_> {
-    pub(super) fn execute(&mut self, plan: Plan, args: Args) -> Result<Outcome<AnyService>, Cancelled> {
+    pub(super) fn execute(&mut self, plan: Plan, args: Args) -> Result<Run<AnyService>, Cancelled> {
         self.execute_seed(plan, args, self.setting.seed)
     }
 
-    pub(super) fn execute_seed(
-        &mut self,
-        plan: Plan,
-        args: Args,
-        seed: Seed,
-    ) -> Result<Outcome<AnyService>, Cancelled> {
+    pub(super) fn execute_seed(&mut self, plan: Plan, args: Args, seed: Seed) -> Result<Run<AnyService>, Cancelled> {
         // Nothing learns from a control run, and recording states is expensive.
         let plan = Plan { states: false, ..plan };
         (self.run_control.execute)(ControlRun { plan, args, seed })
     }
 
     /// Executes a control, and reviews its pass.
-    fn execute_reviewed(&mut self, plan: &Plan, args: &Args) -> Result<Outcome<AnyService>, Cancelled> {
+    fn execute_reviewed(&mut self, plan: &Plan, args: &Args) -> Result<Run<AnyService>, Cancelled> {
         let mut outcome = self.execute(plan.clone(), args.clone())?;
-        if outcome.run.verdict == Verdict::Pass {
+        if outcome.verdict == Verdict::Pass {
             let RunControl { execute, is_saved_case, recorded_cause } = &mut self.run_control;
             pass::review(&mut Examination {
                 program: self.program,
@@ -92,7 +87,7 @@ impl Examination<'_> {
     /// same control runs.
     pub(super) fn with_injected_faults(&self) -> Plan {
         let kinds = || self.setting.plan.faults.iter().map(|fault| fault.kind).chain(FAULTS);
-        let faults = self.outcome.run.applied.iter().filter_map(|fault| PlannedFault::again(fault, kinds()));
+        let faults = self.outcome.applied.iter().filter_map(|fault| PlannedFault::again(fault, kinds()));
         Plan { faults: faults.collect(), ..self.setting.plan.clone() }
     }
 
@@ -120,6 +115,6 @@ impl Examination<'_> {
     }
 
     pub(super) fn remark(&mut self, class: RemarkClass, kind: &str, reason: &str, remedy: &str) {
-        Remark::new(class, kind, reason, remedy).add_to(&mut self.outcome.run.coverage);
+        Remark::new(class, kind, reason, remedy).add_to(&mut self.outcome.coverage);
     }
 }

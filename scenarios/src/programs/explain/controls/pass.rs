@@ -28,7 +28,7 @@ const GRACE: Span = Span::secs(5);
 pub(super) fn review(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     let checks_exits = run.setting.plan.check.enables(NO_UNPLANNED_EXIT);
     let exits = if checks_exits { run.outcome.diagnosis.clean_exits.clone() } else { Vec::new() };
-    let mut stuck = run.program.tests.as_ref().map_or_else(Vec::new, |tests| tests.stuck_drivers(&run.outcome.run));
+    let mut stuck = run.program.tests.as_ref().map_or_else(Vec::new, |tests| tests.stuck_drivers(run.outcome));
     let excused = run.excused_test();
     let mut review = Review::new(Facts {
         clean_exits: exits.len(),
@@ -41,14 +41,14 @@ pub(super) fn review(run: &mut Examination<'_>) -> Result<(), Cancelled> {
         let answer = match review.step() {
             Step::Run(Control::KeepsRunning(exit)) => {
                 let args = run.args_with(SUSPECT, Value::Count(exits[exit].node.index() as u64));
-                run.execute(run.without_faults(), args)?.run.verdict == run::Verdict::Pass
+                run.execute(run.without_faults(), args)?.verdict == run::Verdict::Pass
             }
             Step::Run(Control::SuitePasses) => {
                 suite::judge(run)?;
-                run.outcome.run.verdict == run::Verdict::Pass
+                run.outcome.verdict == run::Verdict::Pass
             }
             Step::Run(Control::DriverEnds) => {
-                let control = run.execute(run.without_faults(), run.args())?.run;
+                let control = run.execute(run.without_faults(), run.args())?;
                 stuck.retain(|(command, _)| has_passed(&control, command));
                 !stuck.is_empty()
             }
@@ -66,18 +66,18 @@ pub(super) fn review(run: &mut Examination<'_>) -> Result<(), Cancelled> {
                 "control run: without faults, it is still running {CONTROL_WAIT} after the end of the run"
             ));
             story.push("if this exit is intended, add the node to `may-exit` in [program.discovery]".to_owned());
-            run.outcome.run.verdict =
+            run.outcome.verdict =
                 run::Verdict::Violation(Violation::new("invariant", NO_UNPLANNED_EXIT, exit.at, story));
             run.outcome.diagnosis.symptom = Some(exit.symptom.clone());
         }
         Verdict::StuckDriver => {
             let why = format!("{}\ncontrol run: without faults, the command ends", stuck[0].1);
-            run.outcome.run.verdict = run::Verdict::Inconclusive(why);
+            run.outcome.verdict = run::Verdict::inconclusive(why);
         }
         Verdict::Recovered(_) => {
-            let own = &mut run.outcome.run;
+            let own = &mut *run.outcome;
             own.coverage.record_property(&test().property(PropertyState::Satisfied));
-            run.outcome.diagnosis.evaluations.push((own.history[0].node, own.end));
+            own.diagnosis.evaluations.push((own.history[0].node, own.end));
             run.remark(RemarkClass::Gap, "excused-failure", "the data across a long outage: `during` has failed in it, and its second start shows only the recovery", "to check that data, state the outage in a [[fault]], and let the test wait for its end");
         }
         Verdict::NeedsRestart => run.report_missed_recovery(test()),
@@ -104,7 +104,7 @@ impl<'a> Examination<'a> {
         let property = during.property(PropertyState::Declared);
         let is_disabled = self.setting.plan.disabled_properties().iter().any(|name| name == property.name());
         // It is always the first command.
-        let has_result = matches!(self.outcome.run.history.first()?.outcome, Outcome::Ok { .. });
+        let has_result = matches!(self.outcome.history.first()?.outcome, Outcome::Ok { .. });
         (!has_result && !is_disabled && self.setting.args.get(COMMAND_WINDOW.name).is_some()).then_some(during)
     }
 
@@ -123,7 +123,7 @@ impl<'a> Examination<'a> {
             }
         };
         let Some(plan) = plan else { return Ok(false) };
-        let control = self.execute(with_later_heal(plan, heal, delay), self.args_with(RETEST, Value::Flag(true)))?.run;
+        let control = self.execute(with_later_heal(plan, heal, delay), self.args_with(RETEST, Value::Flag(true)))?;
         Ok(control.history.len() > 1 && has_passed_last(&control, &test.id))
     }
 
@@ -135,7 +135,7 @@ impl<'a> Examination<'a> {
             "control run: it passes if the application is restarted, so a service has not recovered".to_owned(),
             "if the system is meant to give up, write `without = \"outages\"` in [swarm]".to_owned(),
         ];
-        let run = &mut self.outcome.run;
+        let run = &mut *self.outcome;
         run.coverage.record_property(&test.property(PropertyState::Violated(story.join("\n"))));
         run.verdict = run::Verdict::Violation(Violation::new("command", test.property_id(), run.end, story));
         Cause::new(Detail::Message(cause)).report(&mut self.outcome.diagnosis);

@@ -146,11 +146,11 @@ pub(super) fn judge(
                     .lines();
             let (property, outcome) = (if difference.is_some() { "state" } else { "error" }, &mut *run.outcome);
             // The suite ends with the last dump.
-            let at = match outcome.run.history.last().map(|suite| &suite.outcome) {
+            let at = match outcome.history.last().map(|suite| &suite.outcome) {
                 Some(Outcome::Ok { returned, .. }) => returned.at,
-                _ => outcome.run.end,
+                _ => outcome.end,
             };
-            outcome.run.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
+            outcome.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
             Cause::new(Detail::Message(printable(&trial.pair.to_string()))).report(&mut outcome.diagnosis);
         }
         Verdict::CutShort => {
@@ -165,7 +165,7 @@ pub(super) fn judge(
     let report =
         RaceReport { result, masks, is_hopeless: false, is_only_error: verdict == Verdict::NewError, first_read };
     // The overlap takes the place of a fault.
-    let coverage = &mut run.outcome.run.coverage;
+    let coverage = &mut run.outcome.coverage;
     coverage.evidence.fault_acted += u64::from(report.result.has_passed() && coverage.faults_acted == 0);
     Ok(report)
 }

@@ -87,7 +87,7 @@ impl Examination<'_> {
     }
 
     fn prevent_pass(&mut self, kind: &str, reason: &str, remedy: &str) {
-        Remark::decisive_gap(kind, reason, remedy).add_to(&mut self.outcome.run.coverage);
+        Remark::decisive_gap(kind, reason, remedy).add_to(&mut self.outcome.coverage);
     }
 
     /// Reports tests that cannot be judged, which prevents a pass. A saved case is only about its
@@ -102,9 +102,8 @@ impl Examination<'_> {
     pub(super) fn suite_baseline(&mut self) -> Result<Option<(Attempt, RequestLog)>, Cancelled> {
         let control = self.execute(self.baseline_plan(), self.args())?;
         let Some(attempt) = Observed::of(&control.diagnosis).and_then(|observed| observed.attempts.first()) else {
-            let why =
-                format!("the tests cannot be compared: without faults, the run ends with {}", control.run.verdict);
-            self.withdraw_pass(why, control.diagnosis.abort);
+            let why = format!("the tests cannot be compared: without faults, the run ends with {}", control.verdict);
+            self.withdraw_pass(why, control.verdict.abort());
             return Ok(None);
         };
         let start = attempt.start();

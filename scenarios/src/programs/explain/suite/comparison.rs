@@ -33,7 +33,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     // A flaky test may stand before one that shows a bug, so the run is judged again without it.
     let (faults, hits, mut judgements) = 'judge: loop {
         let baseline = Baseline(&without_faults);
-        let (mut faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline, &requests);
+        let (mut faults, hits) = faults_of(&run.outcome.applied, observed, baseline, &requests);
         // Only a screening has planned its faults for the requests of the baseline. Nothing can
         // have displaced its first one.
         for (fault, hit) in faults.iter_mut().zip(&hits).skip(1).filter(|_| run.is_suite_disabled()) {
@@ -132,7 +132,7 @@ fn discount_failed_setup(run: &mut Examination<'_>, judgements: &mut [Judgement]
     for judgement in judgements.iter_mut().filter(|it| it.observation == Observation::ErrorReached) {
         judgement.observation = Observation::Unchecked;
     }
-    run.outcome.run.coverage.faults_acted = 0;
+    run.outcome.coverage.faults_acted = 0;
     let reason = "writes whose faults end the suite before its first result";
     run.remark(RemarkClass::Gap, "setup-writes", reason, "move them to `--setup`, and select tests that change data");
 }
@@ -164,8 +164,8 @@ impl Examination<'_> {
         hits: &[Option<&Hit>],
         aligned: &dyn Fn(&Attempt) -> Attempt,
     ) -> Result<(Control, Option<Attempt>), Cancelled> {
-        let outcome = self.execute(self.with_replaced_faults(LOSE_RESPONSE, REFUSE_REQUEST), self.args())?;
-        let observed = Observed::of(&outcome.diagnosis);
+        let run = self.execute(self.with_replaced_faults(LOSE_RESPONSE, REFUSE_REQUEST), self.args())?;
+        let observed = Observed::of(&run.diagnosis);
         let refused = observed.map_or(&[][..], |observed| &observed.requests.hits);
         let is_refused =
             |hit: &Hit| refused.iter().any(|it| (it.fault, &it.after_test) == (hit.fault, &hit.after_test));

@@ -70,7 +70,7 @@ pub(super) fn judge(run: &mut Examination<'_>) -> Result<(), Cancelled> {
 impl Examination<'_> {
     fn record_suite(&mut self, state: PropertyState) {
         let event = self.program.suite().expect("only a suite is judged").property(state);
-        self.outcome.run.coverage.record_property(&event);
+        self.outcome.coverage.record_property(&event);
     }
 
     fn is_suite_disabled(&self) -> bool {
@@ -78,8 +78,10 @@ impl Examination<'_> {
     }
 
     fn withdraw_pass(&mut self, why: String, abort: Option<Abort>) {
-        self.outcome.run.verdict = Verdict::Inconclusive(why);
-        self.outcome.diagnosis.abort = abort;
+        self.outcome.verdict = match abort {
+            Some(abort) => Verdict::aborted(abort, why),
+            None => Verdict::inconclusive(why),
+        };
     }
 
     /// Makes a finding the verdict, unless the scenario disables it.
@@ -91,7 +93,7 @@ impl Examination<'_> {
             self.record_suite(PropertyState::Violated(story.join("\n")));
         }
         let (check, id) = split_property(if is_unclear { TO_REVIEW } else { SUITE }).expect("both are properties");
-        let run = &mut self.outcome.run;
+        let run = &mut *self.outcome;
         // The clock of the test machine may be slightly slow.
         let failed_at =
             run.history.last().map(|start| start.invoked.at + after + Span::nanos(after.as_nanos() / 5_000));

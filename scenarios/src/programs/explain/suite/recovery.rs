@@ -2,6 +2,7 @@
 
 use shaketable_sim::param::Value;
 use shaketable_sim::protocol::internal::RemarkClass;
+use shaketable_sim::run::Run;
 use shaketable_sim::time::Instant;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::recovery::{Control, Reason, Recovered, Recovery};
@@ -11,7 +12,7 @@ use super::Finding;
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::SUITE_AS_LOAD;
 use crate::programs::machine::suite::{Attempt, Observed};
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::cause::{Occasion, SuiteCause, subject};
 use crate::runtime::requests::RequestReport;
@@ -21,14 +22,14 @@ use crate::runtime::story::extend_lead;
 const MAX_LISTED: usize = 5;
 
 /// Splits the starts of a suite into those before a time and those after it.
-fn split(outcome: &Outcome<AnyService>, observed: &Observed, at: Instant, titles: &[Test]) -> (Vec<Start>, Vec<Start>) {
+fn split(run: &Run<AnyService>, observed: &Observed, at: Instant, titles: &[Test]) -> (Vec<Start>, Vec<Start>) {
     let mut before: Vec<Start> = observed.attempts.iter().map(|attempt| attempt.start_by_titles(titles)).collect();
-    let count = outcome.run.history.iter().filter(|start| start.invoked.at < at).count();
+    let count = run.history.iter().filter(|start| start.invoked.at < at).count();
     let after = before.split_off(count.min(before.len()));
     (before, after)
 }
 
-fn starts_since(control: &Outcome<AnyService>, at: Instant, titles: &[Test]) -> Vec<Start> {
+fn starts_since(control: &Run<AnyService>, at: Instant, titles: &[Test]) -> Vec<Start> {
     Observed::of(&control.diagnosis).map_or_else(Vec::new, |observed| split(control, observed, at, titles).1)
 }
 

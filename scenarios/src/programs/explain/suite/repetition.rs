@@ -5,6 +5,7 @@ use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::internal::RequestSelector;
 use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::{Baseline, QUICK_SEEDS, Repeat, Repeated, Repetition, Start, Status, Test};
 use shaketable_verdicts::trials::Observation;
@@ -15,7 +16,7 @@ use crate::programs::explain::controls::Examination;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::{Hit, RequestLog};
 use crate::programs::spec::test_commands::selection::with_only_test;
-use crate::registry::{AnyService, Outcome};
+use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::cause::subject;
 use crate::runtime::requests::{RequestShape, RequestSite};
@@ -40,8 +41,8 @@ pub(super) struct Candidate<'a> {
 }
 
 /// Returns `None` if the run has ended before its suite.
-fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Attempt, RequestLog)> {
-    let observed = Observed::of(&outcome.diagnosis)?;
+fn suite_of(run: &Run<AnyService>) -> Option<(Attempt, RequestLog)> {
+    let observed = Observed::of(&run.diagnosis)?;
     Some((observed.attempts.first()?.clone(), observed.requests.clone()))
 }
 

@@ -13,7 +13,7 @@ use std::rc::Rc;
 use shaketable_guest::{Crash, Job};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{FinalState, Symptom};
-use shaketable_sim::run::{Verdict, Violation};
+use shaketable_sim::run::{Indecision, Verdict, Violation};
 use shaketable_sim::time::{Instant, Span};
 
 use super::host::{Host, Hosts};
@@ -109,7 +109,7 @@ impl Evidence {
                 *symptom = symptom.take().or_else(|| self.symptoms.get(&violation.signature()).cloned());
                 self.explain_violation(violation, symptom.as_ref(), end);
             }
-            Verdict::Inconclusive(why) => {
+            Verdict::Inconclusive(Indecision { why, .. }) => {
                 let lines = self.timeout.iter().flat_map(|timeout| describe_timeout(timeout, end));
                 why.extend(lines.map(|line| format!("\n{line}")));
             }

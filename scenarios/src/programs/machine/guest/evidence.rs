@@ -35,7 +35,7 @@ impl Cluster {
             Some(handler) => {
                 handler(Branch::new(end));
                 // A violation would be followed by its control runs.
-                *verdict = Verdict::Inconclusive(INSPECTED.to_owned());
+                *verdict = Verdict::inconclusive(INSPECTED.to_owned());
             }
             None => {
                 self.add_last_error(verdict);

@@ -12,10 +12,10 @@ use std::ops::Range;
 use serde_json::Value;
 use shaketable_containers::compose::MIN_SECRET_BYTES;
 use shaketable_sim::protocol::internal::Symptom;
-use shaketable_sim::run::{Coverage, Run, Verdict};
+use shaketable_sim::run::{Coverage, Indecision, Run, Verdict};
 use shaketable_sim::trace::json;
 
-use crate::registry::{AnyService, Diagnosis};
+use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use patterns::Pattern;
 
@@ -122,10 +122,11 @@ impl Redaction {
     }
 
     /// Masks the texts of a run's result.
-    pub(in crate::programs) fn mask_results(&self, run: &mut Run<AnyService>, diagnosis: &mut Diagnosis) {
+    pub(in crate::programs) fn mask_results(&self, run: &mut Run<AnyService>) {
+        let diagnosis = &mut run.diagnosis;
         let mut texts = match &mut run.verdict {
             Verdict::Violation(violation) => Vec::from_iter(&mut violation.story),
-            Verdict::Inconclusive(why) | Verdict::AssumptionExceeded(why) => vec![why],
+            Verdict::Inconclusive(Indecision { why, .. }) | Verdict::AssumptionExceeded(why) => vec![why],
             Verdict::Pass => Vec::new(),
         };
         let mut cause = Cause::of(diagnosis).cloned();

@@ -121,7 +121,7 @@ pub(super) fn violated<S: Spec>(property: Property, what: String, about: &[&Oper
 }
 
 pub(in crate::programs) fn inconclusive(why: impl Into<String>) -> Box<Verdict> {
-    Box::new(Verdict::Inconclusive(why.into()))
+    Box::new(Verdict::inconclusive(why))
 }
 
 /// Ends a check as inconclusive unless it had something to check. `lack` says what was missing.

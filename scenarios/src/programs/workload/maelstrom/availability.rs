@@ -51,7 +51,7 @@ fn every_type<S: Spec>(completed: &[&Operation<S>], encode: fn(&S::Op) -> Value)
     }
     match types.iter().find(|(_, (requests, succeeded))| *requests >= MIN_REQUESTS && !succeeded) {
         Some((name, (requests, _))) => {
-            Err(Box::new(Verdict::Inconclusive(format!("none of the {requests} `{name}` requests succeeded"))))
+            Err(Box::new(Verdict::inconclusive(format!("none of the {requests} `{name}` requests succeeded"))))
         }
         None => Ok(()),
     }

@@ -237,7 +237,7 @@ impl HostedWorkload<Maelstrom> for Hosted {
 
     fn judge(&self, history: &History<Maelstrom>) -> Option<Verdict> {
         if let Some(Operation { op, .. }) = history.iter().find(|operation| !self.kind.has(&operation.op)) {
-            return Some(Verdict::Inconclusive(format!("`{op}` is no operation of `{}`", self.kind.name())));
+            return Some(Verdict::inconclusive(format!("`{op}` is no operation of `{}`", self.kind.name())));
         }
         let check = match self.kind {
             Echo => checks::echo,
@@ -335,7 +335,7 @@ mod tests {
             }
         }
         let verdict = hosted(Echo, true).judge(&history(&["1 generate → value 1"]));
-        assert_eq!(verdict, Some(Verdict::Inconclusive("`generate` is no operation of `echo`".to_owned())));
+        assert_eq!(verdict, Some(Verdict::inconclusive("`generate` is no operation of `echo`")));
     }
 
     #[test]

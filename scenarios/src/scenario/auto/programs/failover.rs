@@ -123,7 +123,7 @@ impl Scenario {
             (self.plan.heal, self.plan.duration) = (None, end);
         }
         self.plan.states = false;
-        let run = self.runtime.execute(self.protocol, &self.setting(None, Seed(0)), None, None).run;
+        let run = self.runtime.execute(self.protocol, &self.setting(None, Seed(0)), None, None);
         Purpose::Setup.charge(1, cost_of(&run));
         run
     }

@@ -42,19 +42,19 @@ impl Source for Generated {
         let repeat = repeat != Repeat::Never;
         let generated = subject.scenario.drawn(seed);
         let passes = |copy: Scenario| {
-            let outcome = Subject::own(&copy).execute(seed);
-            (outcome.run.verdict == Verdict::Pass).then_some((outcome, copy))
+            let run = Subject::own(&copy).execute(seed);
+            (run.verdict == Verdict::Pass).then_some((run, copy))
         };
         let mut attempt = match generated.with_early_deadlines().find_map(passes) {
-            Some((outcome, early)) => runner.repeat_if_due(Subject::own(&early), outcome, repeat)?,
+            Some((run, early)) => runner.repeat_if_due(Subject::own(&early), run, repeat)?,
             None => runner.attempt(Subject::own(&generated), seed, repeat)?,
         };
         // A history that is too hard to check gives way to a prefix.
         if matches!(attempt.run.verdict, Verdict::Inconclusive(_))
-            && !attempt.abort.is_some_and(Abort::exceeds_limits)
-            && let Some((outcome, _)) = generated.shortened().find_map(passes)
+            && !attempt.run.verdict.abort().is_some_and(Abort::exceeds_limits)
+            && let Some((run, _)) = generated.shortened().find_map(passes)
         {
-            attempt = Attempt::unrepeated(outcome);
+            attempt = Attempt::unrepeated(run);
         }
         let pairs = generated.milestone_faults(&attempt.run.coverage);
         let mechanisms = Some(subject.scenario.selected_mechanisms(seed));

@@ -56,12 +56,12 @@ pub(super) trait Source: Sync {
 
     fn execute(&self, runner: Runner<'_>, request: Request<'_>) -> Result<Finished, Cancelled> {
         let Request { subject, seed, purpose, repeat } = request;
-        let outcome = runner.outcome(subject, seed, purpose)?;
-        let diagnosis = outcome.diagnosis.clone();
+        let run = runner.outcome(subject, seed, purpose)?;
+        let diagnosis = run.diagnosis.clone();
         let repeat = repeat == Repeat::Always || (repeat == Repeat::UnlessRestored && !diagnosis.is_restored);
         // The attempt of a pass has no history, but the trials of programs are judged by it.
-        let history = if subject.scenario.has_dense_faults() { outcome.run.history.clone() } else { Vec::new() };
-        let mut attempt = repeat_or_defer(runner, subject, outcome, repeat)?;
+        let history = if subject.scenario.has_dense_faults() { run.history.clone() } else { Vec::new() };
+        let mut attempt = repeat_or_defer(runner, subject, run, repeat)?;
         if attempt.run.history.is_empty() {
             attempt.run.history = history;
         }
