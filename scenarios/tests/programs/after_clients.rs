@@ -109,7 +109,7 @@ fn clients_back_off_while_only_reads_fail() {
 fn overtime_shows_its_progress_and_ends_on_a_signal() {
     let project = project("signal", WRITE, &format!("{FAILING_READ}; {READ}"));
     // A whole day of requests would take minutes.
-    let scenario = format!("{STORE}[heal]\nextend-to = '24h'\n");
+    let scenario = STORE.replace("100ms", "1ms") + "[heal]\nextend-to = '24h'\n";
     file(&project.0, "s.toml", &scenario.replace("count = 2", "count = 1").replace("\"1s\"", "\"300ms\""));
     let stderr = File::create(project.0.join("stderr")).expect("a file");
     let stdout = File::create(project.0.join("stdout")).expect("a file");

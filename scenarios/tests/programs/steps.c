@@ -63,19 +63,6 @@ static void count_addresses(const char *name) {
     }
 }
 
-/* Resolves a name once, and reports each change of the result of connecting to it. */
-static void redial(const char *name) {
-    struct addrinfo *to = resolve(name, AF_INET);
-    for (int last = -1;; usleep(300000)) {
-        long start = millis();
-        int fd = dial(to), result = fd < 0 ? errno : 0;
-        if (result != last && result) printf("%s after %lds\n", strerrorname_np(result), (millis() - start) / 1000);
-        if (result != last && !result) puts("connected");
-        last = result;
-        close(fd);
-    }
-}
-
 static void report_state(void) {
     const char *files[] = {"/mark", "/scratch/mark", "/dev/shm/mark", "/dev/mark"};
     printf("pid %d kept", getpid());
@@ -134,7 +121,6 @@ static void step(const char *word, char *operand) {
     else if IS("state") report_state();
     else if IS("serve") serve(operand);
     else if IS("count") count_addresses(operand);
-    else if IS("redial") redial(operand);
     else if IS("resolve") { errno = ENOENT; must(resolve(operand, AF_INET) != NULL, "host not found"); }
     else if IS("connect") must(dial(resolve(operand, AF_INET)) >= 0, "connect");
     else if IS("connect6") must(read(dial(resolve(operand, AF_INET6)), &byte, 1) == 1, "connect");
