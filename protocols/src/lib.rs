@@ -1,7 +1,7 @@
 //! The protocols of Shaketable: correct implementations and, kept apart from them, planted bugs.
 //!
-//! This crate is internal to `shaketable`, and changes without notice. A protocol is a folder here
-//! and one line in [`all`]. Its module opens with an overview of its algorithm.
+//! This crate is internal to Shaketable and has no stable API. A protocol is a folder here and
+//! one line in [`all`]. Its module opens with an overview of its algorithm.
 
 use shaketable_sim::protocol::ProtocolType;
 

@@ -1,8 +1,8 @@
 //! Reports of Shaketable: values in, text out. This crate reads no file, argument or clock, and
 //! prints nothing.
 //!
-//! Its interfaces for users are the [exit codes](Exit) and the [JSON format](mod@json). The other
-//! items serve the `shaketable` crate.
+//! Its interfaces for users are the [exit codes](Exit) and the [JSON format](mod@json). The crate
+//! itself is internal to Shaketable and has no stable API.
 //!
 //! Results of commands, which are plain values:
 //!

@@ -119,6 +119,12 @@
 //! `cargo test --test scenarios -- replay FILE`. Arguments that could be a test filter are treated
 //! as one, so a command without arguments needs a prefix:
 //! `cargo test --test scenarios -- shaketable schema`.
+//!
+//! # Compatibility
+//!
+//! This crate is the only public API; the crates that it depends on are internal. Types can gain
+//! fields and variants. Complete a struct with `..Default::default()` if it has a default, and give
+//! a `match` a wildcard arm.
 
 // Only this crate uses the file system, the environment and the wall clock.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]
@@ -158,22 +164,98 @@ mod scale;
 #[cfg(test)]
 mod testing;
 
-pub use program::Program;
-pub use registry::{Duty, FaultModel, Protocol, ProtocolType, Service};
-pub use shaketable_entropy::seed_entropy;
-#[cfg(feature = "protocols")]
-pub use shipped::shipped;
+// The public API. The other crates are internal, so an item is public only if it is listed here.
 
-// Types that a protocol is written with.
+pub use program::Program;
+pub use shaketable_entropy::seed_entropy;
 pub use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NoInvariants, Property, Selection};
 pub use shaketable_sim::id::{ClientId, Key, NodeId, OpId, RequestId};
 pub use shaketable_sim::node::{
     Command, Ctx, Message, Milestone, NoMessage, Node, Observation, Op, Recovered, Ret, Role, Stored,
 };
+pub use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee, Mode, Protocol, Service};
 pub use shaketable_sim::rng::Stream;
 pub use shaketable_sim::spec::{Objects, Spec};
+pub use shaketable_sim::swarm::FaultModel;
 pub use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
-pub use shaketable_sim::{
-    check, digest, explore, faults, history, id, node, param, plan, replicated_log, rng, run, sessions, spec, swarm,
-    tasks, time, view, words, workload, world,
-};
+pub use shaketable_sim::{explore, replicated_log, sessions, tasks, view, words};
+#[cfg(feature = "protocols")]
+pub use shipped::shipped;
+
+/// The checks that a protocol adds to those of the clients' history.
+pub mod check {
+    /// Invariants: properties that must hold in every state that the nodes reach.
+    pub mod invariant {
+        pub use shaketable_sim::check::invariant::{
+            Excess, InvariantViolation, Invariants, NoInvariants, NodeEvent, Now, Property, Selection,
+        };
+    }
+}
+
+/// The parts of a custom fault type, which [`Program::fault`] registers.
+pub mod faults {
+    pub use shaketable_sim::faults::{
+        Action, DiskAfterCrash, DiskTrouble, FaultType, LinkRule, MessageFilter, ends, links, nodes, settle_node, whom,
+    };
+
+    /// The selection of a fault's targets.
+    pub mod target {
+        pub use shaketable_sim::faults::target::{ClusterView, NodeView, Target};
+    }
+}
+
+/// The operations of clients, with their times and outcomes.
+pub mod history {
+    pub use shaketable_sim::history::{History, Moment, Operation, Outcome};
+}
+
+/// The identifiers of nodes, clients, objects and operations.
+pub mod id {
+    pub use shaketable_sim::id::{ClientId, Endpoint, Key, NodeId, OpId, RequestId};
+}
+
+/// The types in the handlers of a [`Node`].
+pub mod node {
+    pub use shaketable_sim::node::{
+        Cluster, Command, Ctx, DiskError, Effect, EffectOf, LeaseReads, Message, Milestone, NoMessage, Node,
+        Observation, Op, Recovered, Ret, Role, Stored, VoterSet,
+    };
+}
+
+/// The parameters of protocols, workloads and faults, and their values in a scenario.
+pub mod param {
+    pub use shaketable_sim::param::{Args, DefaultValue, Literal, Param, ParamError, Shape, Value};
+}
+
+/// The settings of a run, which a protocol can inspect.
+pub mod plan {
+    pub use shaketable_sim::plan::Plan;
+}
+
+/// Randomness that follows the seed.
+pub mod rng {
+    pub use shaketable_sim::rng::{Delay, Seed, Stream};
+}
+
+/// The services that clients use, each with its sequential specification.
+pub mod spec {
+    pub use shaketable_sim::spec::{
+        Data, Discipline, Footprint, Objects, Passage, Spec, cell, consensus, counter, files, kv, list, lists, map,
+        priority, queue, reentrant, register, semaphore, set, signed, stack, string,
+    };
+}
+
+/// The declarations that guide generated runs.
+pub mod swarm {
+    pub use shaketable_sim::swarm::{FaultModel, TunableParam};
+}
+
+/// Simulated time, and probabilities.
+pub mod time {
+    pub use shaketable_sim::time::{Instant, Ppm, Span};
+}
+
+/// Workloads that also choose the times and the nodes of their operations.
+pub mod workload {
+    pub use shaketable_sim::workload::{NextRequest, Workload};
+}

@@ -38,6 +38,7 @@ pub enum Known<'a, R> {
 }
 
 /// The result of applying a decided operation.
+#[non_exhaustive]
 pub struct Applied<'a, R> {
     /// Whether it had been applied before, and so was not applied again.
     pub duplicate: bool,

@@ -257,7 +257,7 @@ impl<S: Spec> Node for Paxos<S> {
             (Command::Transfer(to), Role::Leader(_)) => self.hand_over(*to, ctx),
             (Command::Reconfigure(members), Role::Leader(_)) => self.begin_reconfiguration(members, ctx),
             (Command::Campaign, _) => ctx.ignore_command(NEEDS_FOLLOWER),
-            (Command::Transfer(_) | Command::Reconfigure(_), _) => ctx.ignore_command(NEEDS_LEADER),
+            _ => ctx.ignore_command(NEEDS_LEADER),
         }
     }
 

@@ -295,7 +295,7 @@ impl<S: Spec> Node for Raft<S> {
             (Command::Transfer(to), Role::Leader(_)) => self.begin_transfer(*to, ctx),
             (Command::Reconfigure(voters), Role::Leader(_)) => self.begin_reconfiguration(voters, ctx),
             (Command::Campaign, _) => ctx.ignore_command(NEEDS_FOLLOWER),
-            (Command::Transfer(_) | Command::Reconfigure(_), _) => ctx.ignore_command(NEEDS_LEADER),
+            _ => ctx.ignore_command(NEEDS_LEADER),
         }
     }
 

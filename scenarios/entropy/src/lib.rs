@@ -3,6 +3,8 @@
 //! `rand`'s thread generator and the keys of `HashMap` are thread-local, and are seeded from
 //! `getrandom` at their first use. Each run therefore gets a new thread, on which that call returns
 //! bytes derived from the seed. Other threads get the kernel's entropy.
+//!
+//! This crate is internal to Shaketable and has no stable API.
 
 // This crate starts threads, and probes the standard library's hash keys.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]

@@ -16,6 +16,8 @@
 //!   that has no completion.
 //!
 //! A read that failed or did not return says nothing.
+//!
+//! This crate is internal to Shaketable and has no stable API.
 
 // This crate reads files and starts threads.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]

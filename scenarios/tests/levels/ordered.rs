@@ -1,7 +1,7 @@
 //! Compares the search for ordered sequential consistency with an enumeration of all orders.
 
-use shaketable::check::linearizable::Budget;
-use shaketable::check::ordered::{Call, Limit, Verdict, check};
+use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::check::ordered::{Call, Limit, Verdict, check};
 use shaketable::rng::{Seed, Stream};
 use shaketable::spec::{Spec, counter, kv};
 use shaketable::{Key, Objects};

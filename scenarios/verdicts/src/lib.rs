@@ -16,6 +16,8 @@
 //! | [`trials`] | Which faults on a hunt's list does the system tolerate? |
 //!
 //! The default is *undecided*. A favourable verdict needs a [`Pass`].
+//!
+//! This crate is internal to Shaketable and has no stable API.
 
 pub mod classes;
 pub mod controls;

@@ -58,6 +58,7 @@ pub struct ConflictingEvent {
 
 /// A violated property.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct InvariantViolation {
     /// The name of the [`Property`].
     pub property: &'static str,

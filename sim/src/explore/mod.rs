@@ -81,6 +81,7 @@ pub struct Limits {
 
 /// The result of an exploration.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Explored {
     /// Whether the invariants hold.
     pub outcome: Outcome,
@@ -95,6 +96,7 @@ pub struct Explored {
 
 /// Whether the invariants hold.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Outcome {
     /// They hold in every reachable state.
     Hold,

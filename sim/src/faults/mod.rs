@@ -209,6 +209,7 @@ pub struct MessageFilter {
 
 /// The effect on the messages of a link.
 #[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
 pub enum LinkRule {
     /// All are dropped: those that are sent, and those that arrive.
     Cut,

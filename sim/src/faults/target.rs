@@ -66,6 +66,7 @@ pub const WORDS: &[(&str, &str)] = &[
 
 /// The view of the cluster that a fault's planner gets.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct ClusterView<'a> {
     /// Every node, in order.
     pub nodes: &'a [NodeView],
@@ -86,6 +87,7 @@ pub struct Subject {
 
 /// A node, as a fault's planner sees it.
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct NodeView {
     /// Whether its process runs. A paused process counts as running.
     pub up: bool,

@@ -8,6 +8,7 @@ use crate::id::NodeId;
 /// coincide.
 #[derive(Clone, PartialEq, Eq, Debug, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
 pub enum Command {
     /// Stand for election now, as if there had been no leader for long.
     Campaign,

@@ -35,6 +35,7 @@ pub enum Stored<R> {
 /// A disk error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
 pub enum DiskError {
     /// A sync has failed; the records that it covered may or may not be durable.
     SyncFailed,

@@ -143,6 +143,7 @@ pub trait Spec: Clone + Debug + 'static {
 /// The states in which an operation can have found its object, and the state in which it leaves it:
 /// what the linearizability check knows about an object besides [`Spec::apply`].
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Footprint<State> {
     /// The operation leaves this state whatever it finds, and its result is always the same.
     Overwrites(State),
@@ -161,6 +162,7 @@ pub enum Footprint<State> {
 
 /// The order in which a buffer returns its values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Discipline {
     /// First in, first out.
     Queue,
@@ -170,6 +172,7 @@ pub enum Discipline {
 
 /// The effect of an operation on a buffer. Values are told apart by numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Passage {
     /// It put this value in, if it took effect.
     In(u64),

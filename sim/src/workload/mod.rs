@@ -54,6 +54,7 @@ pub trait Workload<S: Spec> {
 
 /// When an idle client invokes its next operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum NextRequest {
     /// After a pause, as the plan has it.
     Paced,

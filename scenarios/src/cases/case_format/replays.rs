@@ -208,7 +208,7 @@ fn what_a_seed_draws_is_written_as_it_is_read_and_its_case_replays_sampled() {
 #[test]
 fn a_probe_gets_the_plan_of_the_run_sampled() {
     let tables = Tables::shipped();
-    let folder = |protocol: &crate::ProtocolType| Path::new(env!("CARGO_MANIFEST_DIR")).join(protocol.name);
+    let folder = |protocol: &crate::registry::ProtocolType| Path::new(env!("CARGO_MANIFEST_DIR")).join(protocol.name);
     let folders: Vec<_> = tables.protocols.iter().map(folder).filter(|folder| folder.is_dir()).collect();
     let Ok((paths, _)) = files::find(&folders, &tables) else { panic!("no scenarios") };
     assert!(paths.len() > 100);

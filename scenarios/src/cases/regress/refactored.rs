@@ -28,10 +28,11 @@ use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::{read_cases, recorded};
+use crate::Protocol;
 use crate::cases::replay::compare;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner};
-use crate::registry::{Protocol, ProtocolType};
+use crate::registry::ProtocolType;
 use crate::scenario::Scenario;
 use crate::scenario::tables::Tables;
 

@@ -11,9 +11,9 @@ use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::*;
+use crate::Protocol;
 use crate::execution::failure::has_signature;
 use crate::execution::runner::Budget;
-use crate::registry::Protocol;
 use crate::scale::scaled;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
