@@ -18,7 +18,7 @@ use crate::scale::scaled;
 fn plan(nodes: usize, workload: &str, changes: &[(&'static str, u64)]) -> Plan {
     let workload = WORKLOADS.iter().find(|known| known.name == workload).expect("a workload of that name");
     let mut plan = Plan::without_faults(nodes, Span::secs(13));
-    plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(6), within: Span::millis(6_999) });
+    plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(6), Span::millis(6_999)));
     plan.check.linearizable = false;
     (plan.clients.workload, plan.clients.mix) = (workload.name, Args::defaults(workload.params));
     changes.iter().for_each(|&(name, count)| plan.clients.mix.set(name, Value::Count(count)));

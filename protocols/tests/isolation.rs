@@ -5,7 +5,7 @@ use shaketable_protocols::paxos;
 use shaketable_protocols::raft;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, judge};
 use shaketable_sim::param::Value;
-use shaketable_sim::plan::{ISOLATION, Plan};
+use shaketable_sim::plan::{HistoryCheck, Plan};
 use shaketable_sim::protocol::ProtocolType;
 use shaketable_sim::protocol::internal::AnyService;
 use shaketable_sim::run::{Run, Verdict};
@@ -59,7 +59,7 @@ fn a_stale_read_violates_real_time_and_no_level_without_it() {
     });
     let caught: Vec<u64> = caught.collect();
     assert!(!caught.is_empty());
-    plan.clients.mix.set(ISOLATION, Value::Choice("serializable"));
+    plan.check.history = HistoryCheck::Isolation("serializable");
     for seed in caught {
         assert_eq!(
             lasting_leader(&raft::descriptor(), &plan, Some("local-reads"), seed).verdict,

@@ -143,7 +143,7 @@ impl Tamper<Raft<Any>> for Modest {
 #[test]
 fn to_count_milestones_changes_nothing_else() {
     let kv = WORKLOADS.iter().find(|known| known.name == "kv").expect("a workload");
-    let workload = (kv.build)(&Args::defaults(kv.params));
+    let workload = (kv.build)(&Args::defaults(kv.params), shaketable_sim::plan::LongRuns::Bounded);
     let (mut reached, mut between_effects) = (0, 0);
     for seed in 0..40 {
         let (mut plan, args) = swarm(seed);
@@ -163,7 +163,7 @@ fn to_count_milestones_changes_nothing_else() {
 #[test]
 fn a_wrapper_that_changes_nothing_changes_nothing() {
     let kv = WORKLOADS.iter().find(|known| known.name == "kv").expect("a workload");
-    let workload = (kv.build)(&Args::defaults(kv.params));
+    let workload = (kv.build)(&Args::defaults(kv.params), shaketable_sim::plan::LongRuns::Bounded);
     let config = Config::from_args(&Args::defaults(PARAMS)).expect("the defaults fit together");
     let setup = Setup { inner: config, tamper: &HandsOff };
     for seed in 0..5 {

@@ -19,7 +19,7 @@ use crate::scale::scaled;
 /// Runs a protocol with faults and parameters drawn from a seed.
 fn run(protocol: &ProtocolType, seed: u64) -> Run<AnyService> {
     let mut plan = Plan::without_faults(5, Span::secs(11));
-    plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(5), within: Span::millis(5_900) });
+    plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(5), Span::millis(5_900)));
     let name = match protocol.name {
         "synod" => "consensus",
         "two-phase" | "three-phase" | "transactions" => "lists",

@@ -31,6 +31,6 @@ pub(crate) fn troubled() -> Plan {
         fault("crash", "random", (500, 1_500), (50, 500)),
         fault("isolate", "leader", (1_000, 3_000), (300, 1_500)),
     ];
-    plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(24), within: Span::secs(5) });
+    plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(24), Span::secs(5)));
     plan
 }

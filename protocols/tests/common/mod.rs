@@ -3,12 +3,7 @@
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::plan::{
-    CHECK, CLIENTS, CLOCK, CheckPlan, ClientPlan, ClockPlan, DISK, DiskPlan, Heal, LIMITS, Limits, NETWORK,
-    NetworkPlan, Plan,
-};
-use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::protocol::internal::AnyService;
+use shaketable_sim::plan::{CLIENTS, ClientPlan, Heal, Plan};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::time::{Instant, Span};
@@ -19,27 +14,13 @@ pub(crate) fn plan(nodes: usize, seconds: u64, workload: &str) -> Plan {
     let workload = WORKLOADS.iter().find(|known| known.name == workload).expect("a workload of that name");
     let mut clients = Args::defaults(CLIENTS);
     Args::defaults(workload.params).iter().for_each(|(name, value)| clients.set(name, value.clone()));
-    Plan {
-        nodes,
-        duration: Span::secs(seconds),
-        network: NetworkPlan::from_args(&Args::defaults(NETWORK)),
-        disk: DiskPlan::from_args(&Args::defaults(DISK)),
-        clock: ClockPlan::from_args(&Args::defaults(CLOCK)),
-        clients: ClientPlan::from_args(&clients, workload),
-        faults: Vec::new(),
-        heal: None,
-        check: CheckPlan::from_args(&Args::defaults(CHECK)),
-        limits: Limits::from_args(&Args::defaults(LIMITS)),
-        states: false,
-        restores_quorum: true,
-        fork: None,
-    }
+    Plan { clients: ClientPlan::from_args(&clients, workload), ..Plan::without_faults(nodes, Span::secs(seconds)) }
 }
 
 /// Heals all faults this many seconds before the end, and demands recovery by then.
 pub(crate) fn heal(plan: &mut Plan, seconds: u64) {
     let at = Instant::ZERO + (plan.duration - Span::secs(seconds));
-    plan.heal = Some(Heal { at, within: Span::secs(seconds) - Span::millis(1) });
+    plan.heal = Some(Heal::new(at, Span::secs(seconds) - Span::millis(1)));
 }
 
 /// Returns a recurring fault. `every` is the range of the pauses before it, and `lasting` the range

@@ -4,8 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use shaketable_sim::plan::expect::{BOUNDS, SHARE};
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
-use shaketable_sim::plan::safeguards::{BOUNDS, SHARE};
 use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sorted::Map;

@@ -1,6 +1,6 @@
 //! Failures of a sweep, as blocks: a title, the details, and last the command that reproduces it.
 
-use shaketable_sim::plan::safeguards::SHARE;
+use shaketable_sim::plan::expect::SHARE;
 use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::Abort;
 

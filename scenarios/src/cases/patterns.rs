@@ -40,12 +40,21 @@ impl Variations<'_> {
     pub(super) fn as_hunted(self) -> Scenario {
         let mut hunted = self.unshrunk(Variation::Shifted);
         if let Some(origin) = &self.recorded.standing.origin {
+            let bound = hunted.plan.heal.and_then(|heal| heal.extend_to);
             (hunted.plan.duration, hunted.plan.heal) = (origin.plan.duration, origin.plan.heal);
             (hunted.script, hunted.freedom) = (origin.script.clone(), origin.freedom.clone());
             hunted.plan.clients.script.clone_from(&origin.plan.clients.script);
             if hunted.runtime.driver() == Driver::Clients && hunted.workload.name == origin.workload.name {
-                hunted.plan.clients = origin.plan.clients.clone();
-                hunted.plan.remove_bounds();
+                // The workload comes with the checks that suit it.
+                let (plan, of_origin) = (&mut hunted.plan, origin.plan.clone());
+                (plan.clients, plan.check.history) = (of_origin.clients, of_origin.check.history);
+                plan.check.disabled = of_origin.check.disabled;
+                plan.check.beyond_assumptions = of_origin.check.beyond_assumptions;
+                plan.check.leader_changes = of_origin.check.leader_changes;
+                (plan.limits.storm, plan.limits.long_runs) = (of_origin.limits.storm, of_origin.limits.long_runs);
+                plan.remove_bounds();
+            } else {
+                hunted.plan.set_extend_to(bound);
             }
         }
         hunted.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);

@@ -10,7 +10,6 @@
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Heal;
 use shaketable_sim::plan::guarantee::CONVERGENCE;
-use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Span};
 
@@ -69,7 +68,7 @@ pub(super) fn with_bound(case: &Scenario, recorded: &CaseRecord) -> Option<Scena
         }
     }
     let within = end.since(at) + case.plan.clients.give_up + case.plan.clients.timeout;
-    set_heal(&mut restored, Heal { at, within }, bound);
+    set_heal(&mut restored, Heal::new(at, within), bound);
     Some(restored)
 }
 
@@ -81,9 +80,7 @@ pub(super) fn with_later_deadline(case: &Scenario, recorded: &CaseRecord) -> Opt
     let extra = HEAL_PHASE + case.plan.clients.give_up + case.plan.clients.timeout;
     restored.plan.heal = Some(Heal { within: heal.within + extra, ..heal });
     restored.plan.duration = case.plan.duration + extra;
-    if let Some(bound) = restored.plan.extend_to() {
-        restored.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound));
-    }
+    restored.plan.set_extend_to(restored.plan.extend_to());
     Some(restored)
 }
 
@@ -96,7 +93,7 @@ pub(super) fn with_workload(case: &Scenario, recorded: &CaseRecord) -> Option<Sc
     restored.plan.clients.script = None;
     let rest = HEAL_PHASE + case.plan.clients.give_up + case.plan.clients.timeout;
     match recovery_bound(case, recorded) {
-        Some(bound) => set_heal(&mut restored, Heal { at: heal_time(case), within: rest.min(bound) }, bound),
+        Some(bound) => set_heal(&mut restored, Heal::new(heal_time(case), rest.min(bound)), bound),
         None => restored.plan.duration = case.plan.duration + rest,
     }
     // The final reads take the end of the run.
@@ -117,8 +114,7 @@ fn heal_time(case: &Scenario) -> Instant {
 
 fn set_heal(case: &mut Scenario, heal: Heal, bound: Span) {
     case.plan.duration = heal.at.since(Instant::ZERO) + heal.within;
-    case.plan.heal = Some(heal);
-    case.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound.max(heal.within)));
+    case.plan.heal = Some(Heal { extend_to: Some(bound.max(heal.within)), ..heal });
 }
 
 /// Returns the last reads of a script that differ in their client, their operation or their node.

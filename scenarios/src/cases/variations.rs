@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicBool;
 
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::plan::safeguards::BOUNDS;
+use shaketable_sim::plan::expect::BOUNDS;
 use shaketable_sim::protocol::internal::{RequestSelector, TO_REVIEW};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};

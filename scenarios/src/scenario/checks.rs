@@ -6,8 +6,8 @@ use shaketable_histories::final_reads;
 use shaketable_histories::simulated::{self, CONSISTENCY};
 use shaketable_reports::{Check, Checklist, Stage};
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::expect::{BOUND, BOUNDS, SHARE};
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
-use shaketable_sim::plan::safeguards::{BOUND, BOUNDS, SHARE};
 use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::{Bound, Waits};
 use shaketable_sim::run::Run;
@@ -37,8 +37,7 @@ impl Scenario {
 
     /// Returns the bounds of `[expect]` that apply to its runs. Generated faults have none.
     pub(crate) fn bounds(&self) -> Args {
-        let own = BOUNDS.iter().filter(|_| self.strategy == Strategy::File);
-        Args::new(own.filter_map(|(key, _)| Some((key.name, self.plan.clients.mix.get(key.stored)?.clone()))).collect())
+        if self.strategy == Strategy::File { self.plan.expect.bound_args() } else { Args::default() }
     }
 
     /// Returns those in `bounds` for which a sweep needs enough seeds.
@@ -122,7 +121,7 @@ impl Scenario {
                 checks.push(check(name.to_owned(), Stage::Heal, false));
             }
         }
-        if plan.leader_change_limit().is_some() {
+        if plan.check.leader_changes.is_some() {
             let mut check = check(format!("liveness/{LEADER_STABILITY}"), Stage::Heal, false);
             check.skipped = check.skipped.or_else(|| (!self.fault_model().leaders).then(|| NO_LEADERS.to_owned()));
             checks.push(check);
@@ -131,10 +130,10 @@ impl Scenario {
         let mut add = |name: &str, stage, skipped: Option<&str>| {
             checks.push(Check { name: name.to_owned(), stage, skipped: other_faults.or(skipped).map(str::to_owned) });
         };
-        let stated = Bound::stated(plan);
+        let (stated, keys) = (Bound::stated(plan), plan.expect.bound_args());
         for (key, signature) in BOUNDS {
             let is_of_each_run = signature != BOUND || stated.iter().any(|bound| bound.share.is_none());
-            if plan.clients.mix.get(key.stored).is_some() && is_of_each_run {
+            if keys.get(key).is_some() && is_of_each_run {
                 add(signature, Stage::History, None);
             }
         }

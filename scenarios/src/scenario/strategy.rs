@@ -2,9 +2,8 @@
 
 use std::borrow::Cow;
 
-use shaketable_sim::param::{Args, Value};
+use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::swarm::{FaultModel, Swarm, aimed, priorities};
 use shaketable_sim::text::and_more;
@@ -175,7 +174,7 @@ impl Scenario {
         let limit = self.plan.extend_to().filter(|_| self.strategy != Strategy::File)?;
         (limit < self.fault_model().patience.times(ELECTIONS)).then(|| {
             let mut lenient = self.clone();
-            lenient.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(self.runtime.recovery_bound()));
+            lenient.plan.set_extend_to(Some(self.runtime.recovery_bound()));
             lenient
         })
     }
@@ -187,9 +186,7 @@ impl Scenario {
         let Some(heal) = &mut self.plan.heal else { return };
         if self.config != own.config {
             heal.within = heal.within + heal.at.since(Instant::ZERO);
-            if let Some(&Value::Span(bound)) = self.plan.clients.mix.get(EXTEND_TO.stored) {
-                self.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound.max(heal.within)));
-            }
+            heal.extend_to = heal.extend_to.map(|bound| bound.max(heal.within));
             // Replicas get as much more time to converge after the clients have stopped.
             let quiet = self.plan.clients.until().map(|_| self.plan.duration + heal.at.since(Instant::ZERO));
             self.plan.duration = quiet.unwrap_or(self.plan.duration.max(heal.at.since(Instant::ZERO) + heal.within));

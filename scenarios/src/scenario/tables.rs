@@ -7,7 +7,7 @@
 use shaketable_sim::faults::FaultType;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{DefaultValue, Literal, Param, Shape};
-use shaketable_sim::plan::safeguards::{COLUMNS, FIGURE_BOUNDS, MAX_LATENCY, MAX_OUTAGE};
+use shaketable_sim::plan::expect::{FIGURE_BOUNDS, MAX_LATENCY, MAX_OUTAGE};
 use shaketable_sim::plan::sequence::{ITEM, SEQUENCE};
 use shaketable_sim::plan::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
 use shaketable_sim::protocol::internal::HOSTED_FAULTS;
@@ -212,15 +212,8 @@ pub(crate) static TOP: &[Param] = &[
         default: DefaultValue::Value(Literal::Flag(false)),
         doc: "whether every seed runs twice, to detect nondeterminism; otherwise only failing seeds and one in 64 do",
     },
-    bound(
-        COLUMNS.name,
-        Shape::Names,
-        "the figures that the table of a sweep shows: [\"max failover\", \"p50:clients\"]",
-    ),
+    bound("columns", Shape::Names, "the figures that the table of a sweep shows: [\"max failover\", \"p50:clients\"]"),
 ];
-
-/// The key in `[heal]` that lets it end permanent faults.
-pub(crate) const RESTORE_QUORUM: &str = "restore-quorum";
 
 /// The keys of `[expect]`.
 pub(crate) static EXPECT: &[Param] = &[
@@ -243,9 +236,9 @@ pub(crate) static EXPECT: &[Param] = &[
         default: DefaultValue::Value(Literal::Flag(true)),
         doc: "whether each `[[fault]]` must be injected in at least one seed; `false` makes the faults optional",
     },
-    bound(MAX_OUTAGE.name, Shape::Span, "the longest time that clients may wait while no read, or no write, succeeds"),
-    bound(MAX_LATENCY.name, Shape::Table(LATENCIES), "bounds on the time from a request to a success, in each run"),
-    bound(FIGURE_BOUNDS.name, Shape::Names, "bounds on any figures: [\"lag <= 10\", \"failover <= 500ms in 99%\"]"),
+    bound(MAX_OUTAGE, Shape::Span, "the longest time that clients may wait while no read, or no write, succeeds"),
+    bound(MAX_LATENCY, Shape::Table(LATENCIES), "bounds on the time from a request to a success, in each run"),
+    bound(FIGURE_BOUNDS, Shape::Names, "bounds on any figures: [\"lag <= 10\", \"failover <= 500ms in 99%\"]"),
     bound(SEQUENCE, Shape::Table(&ITEM), "a list of such events, which must occur in order in every run"),
 ];
 

@@ -1,5 +1,6 @@
 //! Reads the data that earlier releases have stored. No other module knows its old forms.
 
+pub(crate) mod case_defaults;
 pub(crate) mod causes;
 mod coverage;
 pub(crate) mod hunt;

@@ -1,7 +1,7 @@
 //! Judges the `bounds` in `[expect]` by the seeds that have met them.
 
 use shaketable_reports::{Side, UndecidedShare, counted, grouped};
-use shaketable_sim::plan::safeguards::{BOUND, SHARE};
+use shaketable_sim::plan::expect::{BOUND, SHARE};
 use shaketable_sim::protocol::internal::{Bound, Remark, RemarkClass};
 use shaketable_sim::time::Instant;
 use shaketable_verdicts::share::Share;

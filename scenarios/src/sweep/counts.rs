@@ -214,7 +214,7 @@ impl Terms {
             sought,
             checks: scenario.checks(),
             bounds: scenario.counted_bounds().iter().map(ToString::to_string).collect(),
-            columns: scenario.plan.columns().to_vec(),
+            columns: scenario.plan.columns.clone(),
             seeds_per_startup: Some(scenario.runtime.seeds_per_startup(&scenario.config)).filter(|seeds| *seeds > 1),
         }
     }

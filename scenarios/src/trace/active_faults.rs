@@ -186,7 +186,7 @@ mod tests {
         for (at, kinds) in [(9, ""), (10, "a"), (15, "ab"), (29, "ab"), (30, "bc"), (60, "bcd")] {
             assert_eq!(active(at, &plan), kinds, "at {at}ms");
         }
-        plan.heal = Some(Heal { at: Instant::ZERO + Span::millis(40), within: Span::secs(1) });
+        plan.heal = Some(Heal::new(Instant::ZERO + Span::millis(40), Span::secs(1)));
         assert_eq!((active(39, &plan), active(40, &plan)), ("bc".to_owned(), "c".to_owned()));
     }
 
@@ -233,7 +233,7 @@ mod tests {
     #[test]
     fn a_failure_to_recover_shows_the_most_effective_faults_that_lasted_until_the_heal() {
         let mut plan = scenario("fake", "").plan;
-        plan.heal = Some(Heal { at: millis(100), within: Span::secs(1) });
+        plan.heal = Some(Heal::new(millis(100), Span::secs(1)));
         let mut faults: Vec<InjectedFault> = (1..=10).map(|at| fault("slow-link", at, None, false)).collect();
         faults[0].acted = 500;
         faults.push(fault("isolate", 50, Some(10), false));

@@ -95,7 +95,7 @@ impl Generator {
 
         let nodes = 1 + rng.weighted(&[1, 2, 10, 8, 10, 6, 4, 1, 1]);
         let (stormy, within) = (Span::millis(rng.between(1_000, 6_000)), Span::secs(rng.between(10, 14)));
-        let heal = percent(rng, 85).then_some(Heal { at: Instant::ZERO + stormy, within });
+        let heal = percent(rng, 85).then_some(Heal::new(Instant::ZERO + stormy, within));
         let plan = Plan {
             network: NetworkPlan::from_args(&network),
             disk: DiskPlan::from_args(&disk),

@@ -135,9 +135,9 @@ fn the_synod_writes_checkpoints() {
 
 /// Returns the indexes of the keys that these operations of a client use.
 fn keys(workload: &str, renew: Option<u64>, operations: std::ops::RangeInclusive<u32>) -> BTreeSet<usize> {
-    let mut mix = plan(1, 1, workload).clients.mix;
-    renew.into_iter().for_each(|renew| mix.set("renew", Value::Count(renew)));
-    let workload = (WORKLOADS.iter().find(|known| known.name == workload).expect("a workload").build)(&mix);
+    let mut plan = plan(1, 1, workload);
+    renew.into_iter().for_each(|renew| plan.clients.mix.set("renew", Value::Count(renew)));
+    let workload = WORKLOADS.iter().find(|known| known.name == workload).expect("a workload").of(&plan);
     let mut rng = Seed(1).stream("client");
     let key = |seq| Any::key(&workload.next(OpId { client: ClientId::at(0), seq }, None, &mut rng)).index();
     operations.map(key).collect()

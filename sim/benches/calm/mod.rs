@@ -58,9 +58,8 @@ impl Node for PingPong {
 /// A calm world without clients.
 pub(crate) fn plan(nodes: usize, duration: Span) -> Plan {
     let delay = Delay::Uniform(LOW, HIGH);
+    let usual = Plan::without_faults(nodes, duration);
     Plan {
-        nodes,
-        duration,
         network: NetworkPlan {
             delay,
             client_delay: delay,
@@ -75,20 +74,14 @@ pub(crate) fn plan(nodes: usize, duration: Span) -> Plan {
             count: 0,
             start: Instant::MAX,
             pause: Delay::Fixed(Span::ZERO),
-            open: false,
             timeout: Span::secs(1),
             give_up: Span::secs(1),
             workload: "none",
-            mix: Args::default(),
-            script: None,
+            ..usual.clients
         },
-        faults: Vec::<PlannedFault>::new(),
-        heal: None,
-        check: CheckPlan { linearizable: true, at_once: false, invariants: None, states: 1, bytes: 1 },
-        limits: Limits { events: u64::MAX, pending: u64::MAX, instant: u64::MAX },
-        states: false,
-        restores_quorum: true,
-        fork: None,
+        check: CheckPlan { states: 1, bytes: 1, ..usual.check },
+        limits: Limits { events: u64::MAX, pending: u64::MAX, instant: u64::MAX, ..usual.limits },
+        ..usual
     }
 }
 

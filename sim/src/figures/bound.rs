@@ -3,11 +3,10 @@
 use std::fmt;
 
 use super::{Figure, Figures, Invalid, Measurement, Scope, Unit};
-use crate::availability::{PERCENTILES, Waits, brief};
+use crate::availability::{Waits, brief};
 use crate::id::Endpoint;
-use crate::param::Value;
 use crate::plan::Plan;
-use crate::plan::safeguards::{FIGURE_BOUNDS, MAX_LATENCY, MAX_OUTAGE};
+use crate::plan::expect::{MAX_LATENCY, MAX_OUTAGE};
 use crate::run::Violation;
 use crate::time::{Instant, Ppm, Span};
 
@@ -20,7 +19,18 @@ pub struct Bound {
     limit: u64,
     /// The share of the seeds that must meet it. `None` if every run must.
     pub share: Option<Ppm>,
-    text: String,
+    pub(crate) origin: Origin,
+    /// The bound as it was written.
+    pub(crate) text: String,
+}
+
+/// The key that states a bound. Each has a signature and an explanation of its own.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    MaxOutage,
+    /// With the key of the percentile.
+    MaxLatency(&'static str),
+    Bounds,
 }
 
 /// How a run relates to a bound, from the best to the worst.
@@ -71,18 +81,22 @@ impl Bound {
                 return Err(invalid(message, "end the bound with a percentage above 0, such as `in 99%`"));
             }
         };
-        Ok(Bound { figure, is_upper, limit, share, text: Vec::from_iter(text.split_whitespace()).join(" ") })
+        Ok(Bound { figure, is_upper, limit, share, origin: Origin::Bounds, text: text.to_owned() })
     }
 
     /// Returns those that a plan states in `bounds`.
     pub fn stated(plan: &Plan) -> Vec<Bound> {
-        let Some(Value::Names(lines)) = plan.clients.mix.get(FIGURE_BOUNDS.stored) else { return Vec::new() };
-        lines.iter().map(|line| Bound::read(line).expect("the loader has validated it")).collect()
+        plan.expect.bounds.iter().filter(|bound| bound.origin == Origin::Bounds).cloned().collect()
     }
 
-    fn at_most(name: &str, limit: Span) -> Bound {
+    pub(crate) fn at_most(name: &str, limit: Span, origin: Origin) -> Bound {
         let (figure, text) = (Figure::read(name), format!("{name} <= {limit}"));
-        Bound { figure, is_upper: true, limit: limit.as_nanos(), share: None, text }
+        Bound { figure, is_upper: true, limit: limit.as_nanos(), share: None, origin, text }
+    }
+
+    /// Returns the limit of a bound on a time.
+    pub(crate) fn time(&self) -> Span {
+        Span::nanos(self.limit)
     }
 
     fn judge_value(&self, Measurement { value, is_lower_bound }: Measurement) -> Compliance {
@@ -107,7 +121,7 @@ impl Bound {
 
 impl fmt::Display for Bound {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        f.write_str(&Vec::from_iter(self.text.split_whitespace()).join(" "))
     }
 }
 
@@ -117,43 +131,21 @@ fn thousandths(text: &str) -> Option<u64> {
         .then(|| format!("{}{fraction:0<3}", whole.replace('_', "")).parse().ok())?
 }
 
-/// The key that states a bound. Each has a signature and an explanation of its own.
-enum Origin {
-    MaxOutage,
-    MaxLatency(&'static str),
-    Bounds,
-}
-
-/// Returns the bounds that every run of a plan must meet.
-fn of_each_run(plan: &Plan) -> Vec<(Bound, Origin)> {
-    let (mix, mut all) = (&plan.clients.mix, Vec::new());
-    if let Some(&Value::Span(limit)) = mix.get(MAX_OUTAGE.stored) {
-        all.push((Bound::at_most("outage", limit), Origin::MaxOutage));
-    }
-    if let Some(Value::Table(limits)) = mix.get(MAX_LATENCY.stored) {
-        for (key, percent) in PERCENTILES.into_iter().filter(|(key, _)| limits.get(key).is_some()) {
-            all.push((Bound::at_most(&format!("p{percent}"), limits.span(key)), Origin::MaxLatency(key)));
-        }
-    }
-    all.extend(Bound::stated(plan).into_iter().filter(|it| it.share.is_none()).map(|it| (it, Origin::Bounds)));
-    all
-}
-
 /// Returns the violation of a bound in `[expect]`, if a run that has ended at `end` has one.
 pub(crate) fn check_bounds(plan: &Plan, figures: &Figures, waits: &Waits, end: Instant) -> Option<Violation> {
-    of_each_run(plan).into_iter().find_map(|(bound, origin)| {
+    plan.expect.bounds.iter().filter(|bound| bound.share.is_none()).find_map(|bound| {
         let (_, of, Measurement { value, is_lower_bound }) =
             bound.worst(figures).filter(|(compliance, ..)| *compliance > Compliance::Undecided)?;
-        let limit = Span::nanos(bound.limit);
-        let (property, at, story) = match origin {
+        let limit = bound.time();
+        let (property, at, story) = match bound.origin {
             Origin::MaxOutage => {
                 let outage = waits.longest_outage().expect("it exceeds the bound");
-                ("outage", outage.end(), vec![format!("{outage}; `{}` in [expect] allows {limit}", MAX_OUTAGE.name)])
+                ("outage", outage.end(), vec![format!("{outage}; `{MAX_OUTAGE}` in [expect] allows {limit}")])
             }
             Origin::MaxLatency(key) => {
                 let ((late, all), wait) = (waits.count_longer(limit), brief(Span::nanos(value)));
                 let story = vec![
-                    format!("the {key} wait is {wait}; `{}` in [expect] allows {limit}", MAX_LATENCY.name),
+                    format!("the {key} wait is {wait}; `{MAX_LATENCY}` in [expect] allows {limit}"),
                     format!("{late} of {all} requests waited longer for a success, counting failed and dropped ones"),
                 ];
                 ("latency", end, story)

@@ -3,7 +3,7 @@
 //! A name such as `p99` describes the whole run, `p99:c1` one client, and `p99:clients` each of
 //! them. Every coverage counter and milestone is a figure too.
 
-mod bound;
+pub(crate) mod bound;
 #[cfg(test)]
 mod tests;
 

@@ -1,9 +1,8 @@
 //! The events that every run must have in order: `sequence` in `[expect]`.
 //!
 //! An event has the conditions of a [trigger](crate::faults::trigger), or is the result of an
-//! operation. Like the [safeguards](super::safeguards), the list is stored in the clients' mix.
+//! operation.
 
-use super::Plan;
 use crate::faults::target::Target;
 use crate::faults::trigger::{ON_MESSAGE, Trigger, WHEN};
 use crate::id::{Endpoint, NodeId, OpId};
@@ -11,8 +10,6 @@ use crate::param::{Args, DefaultValue, Param, Shape, Value};
 
 /// The key in `[expect]`, and the name of the check.
 pub const SEQUENCE: &str = "sequence";
-
-pub(super) const STORED: &str = "sequence in [expect]";
 
 const fn key(name: &'static str, shape: Shape, doc: &'static str) -> Param {
     Param { name, shape, default: DefaultValue::Absent, doc }
@@ -82,7 +79,7 @@ impl Item {
         state.committed.or(state.leader_changes).or(state.completed).is_some()
     }
 
-    fn from_args(item: &Args) -> Item {
+    pub(super) fn from_args(item: &Args) -> Item {
         let table =
             |args: &Args, name| if let Some(Value::Table(table)) = args.get(name) { Some(table.clone()) } else { None };
         let forbidden = table(item, "not");
@@ -95,33 +92,5 @@ impl Item {
             returns: event.get("returns").and_then(|_| read_return(event.text("returns"))),
             text: Value::Table(event.clone()).to_string(),
         }
-    }
-}
-
-impl Plan {
-    /// Sets the sequence. Each item has the keys of [`ITEM`].
-    #[doc(hidden)]
-    pub fn set_sequence(&mut self, items: Vec<Args>) {
-        let items = items.into_iter().map(|item| (SEQUENCE, Value::Table(item)));
-        self.clients.mix.set(STORED, Value::Table(Args::new(items.collect())));
-    }
-
-    /// Returns whether it has one.
-    #[doc(hidden)]
-    pub fn has_sequence(&self) -> bool {
-        self.clients.mix.get(STORED).is_some()
-    }
-
-    /// Removes it, because it describes only the faults and operations that it was written for.
-    #[doc(hidden)]
-    pub fn remove_sequence(&mut self) {
-        self.clients.mix.remove(STORED);
-    }
-
-    pub(crate) fn sequence(&self) -> Option<Vec<Item>> {
-        let Value::Table(items) = self.clients.mix.get(STORED)? else { return None };
-        let item =
-            |(_, item): (_, &Value)| if let Value::Table(item) = item { Some(Item::from_args(item)) } else { None };
-        items.iter().map(item).collect()
     }
 }

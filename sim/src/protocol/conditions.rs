@@ -4,9 +4,9 @@ use super::{Protocol, Service};
 use crate::faults::protocols::is_redelivery;
 use crate::faults::{PlannedFault, Start};
 use crate::node::Node;
-use crate::param::{Args, Value};
-use crate::plan::guarantee::{LEADER_CHANGES, LEADER_STABILITY, LEVEL, MODEL, SESSIONS};
-use crate::plan::{ClientPlan, Plan};
+use crate::param::Args;
+use crate::plan::guarantee::LEADER_STABILITY;
+use crate::plan::{HistoryCheck, Plan};
 use crate::time::Span;
 
 /// The number of late elections that a stable leadership allows. A slow membership change or a
@@ -64,10 +64,12 @@ impl Guarantee {
     pub fn require(self, plan: &mut Plan) {
         match self {
             Guarantee::Linearizability => {
-                [LEVEL, MODEL, SESSIONS].into_iter().for_each(|key| plan.clients.mix.remove(key));
+                if plan.level().is_some() {
+                    plan.check.history = HistoryCheck::Strict;
+                }
                 plan.check.linearizable = true;
             }
-            Guarantee::StableLeader => plan.clients.mix.set(LEADER_CHANGES, Value::Count(LATE_ELECTIONS)),
+            Guarantee::StableLeader => plan.check.leader_changes = Some(LATE_ELECTIONS),
             Guarantee::Recovery => {} // Every heal is followed by the liveness checks.
         }
     }
@@ -170,10 +172,6 @@ impl Conditional {
 }
 
 fn changed_tables(old: &Plan, new: &Plan) -> Vec<&'static str> {
-    fn clients(plan: &Plan) -> (impl PartialEq, &Args) {
-        let ClientPlan { count, start, pause, open, timeout, give_up, workload, ref mix, script: _ } = plan.clients;
-        ((count, start, pause, open, timeout, give_up, workload), mix)
-    }
     fn fault(fault: &PlannedFault) -> (impl PartialEq, &Args, &Start, Option<(Span, Span)>) {
         (
             (fault.kind.name, fault.from, fault.until, fault.times, fault.permanent),
@@ -188,7 +186,7 @@ fn changed_tables(old: &Plan, new: &Plan) -> Vec<&'static str> {
         ("network", old.network != new.network),
         ("disk", old.disk != new.disk),
         ("clock", old.clock != new.clock),
-        ("clients", clients(old) != clients(new)),
+        ("clients", old.clients.to_args(true) != new.clients.to_args(true)),
         ("fault", !old.faults.iter().map(fault).eq(new.faults.iter().map(fault))),
         ("heal", old.heal != new.heal),
         ("check", old.check != new.check),

@@ -11,7 +11,7 @@ use crate::check::invariant::Property;
 use crate::faults::protocols::is_redelivery;
 use crate::node::Milestone;
 use crate::param::{Args, Param, ParamError, Value};
-use crate::plan::guarantee::client_keys;
+use crate::plan::client_keys;
 use crate::plan::{CLIENTS, Plan};
 use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};

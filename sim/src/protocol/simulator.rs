@@ -85,7 +85,7 @@ impl Setting<'_> {
     /// If the nodes do not serve it. This does not happen for a scenario file: one with such a
     /// workload is refused.
     pub fn workload<S: Service>(&self) -> Box<dyn Workload<S>> {
-        let workload = self.workload.of(&self.plan.clients.mix, self.script);
+        let workload = self.workload.of(&self.plan.clients.mix, self.plan.limits.long_runs, self.script);
         if self.plan.level().is_some() { Box::new(Checked(workload, self.check_level)) } else { workload }
     }
 }

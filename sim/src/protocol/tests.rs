@@ -173,9 +173,9 @@ fn a_shipped_workload_asks_nodes_of_one_member_for_the_same_as_nodes_of_all() {
     let kv = shipped_workloads().iter().find(|workload| workload.name == "kv").expect("kv");
     let mut mix = Args::defaults(kv.params);
     mix.set("cas", Value::Count(40));
-    let all = asked::<Any>(&*kv.of(&mix, None));
+    let all = asked::<Any>(&*kv.of(&mix, crate::plan::LongRuns::Bounded, None));
     assert!(all.iter().any(|shown| shown.contains("cas") && shown.ends_with("swapped")));
-    assert_eq!(asked::<Kv>(&*kv.of(&mix, None)), all);
+    assert_eq!(asked::<Kv>(&*kv.of(&mix, crate::plan::LongRuns::Bounded, None)), all);
     assert!(kv.is_for::<Kv>() && kv.is_for::<Any>() && !kv.is_for::<Account>());
 }
 

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 
 use crate::id::{ClientId, NodeId, OpId};
 use crate::param::{Args, Param, Shape};
+use crate::plan::LongRuns;
 use crate::rng::{Seed, Stream};
 use crate::script::{Script, Scripted, WrongLine};
 use crate::spec::any::{self, Any};
@@ -15,7 +16,7 @@ use crate::workload::{self, NextRequest, WORKLOADS, Workload};
 use super::Line;
 use super::service::{Op, Ret, Service, member};
 
-type Build = dyn Fn(&Args) -> Box<dyn Dynamic> + Send + Sync;
+type Build = dyn Fn(&Args, LongRuns) -> Box<dyn Dynamic> + Send + Sync;
 type ReadOp = dyn Fn(&str) -> Result<Op, String> + Send + Sync;
 type ReadRet = dyn Fn(&str) -> Option<Ret> + Send + Sync;
 
@@ -48,7 +49,7 @@ impl From<&'static workload::WorkloadType> for WorkloadType {
             doc: shipped.doc,
             params: shipped.params,
             spec: TypeId::of::<Any>(),
-            build: Box::new(|args| Box::new((shipped.build)(args))),
+            build: Box::new(|args, long_runs| Box::new((shipped.build)(args, long_runs))),
             sample: sample::<Any>,
             read: Box::new(|text| (shipped.read)(text).map(Op::Shipped).map_err(|wrong| wrong.to_string())),
             read_ret: None,
@@ -76,7 +77,7 @@ impl WorkloadType {
             doc,
             params,
             spec: TypeId::of::<S>(),
-            build: Box::new(move |args| Box::new(build(args))),
+            build: Box::new(move |args, _| Box::new(build(args))),
             sample: sample::<S>,
             read: Box::new(move |text| read(text).map(Op::of::<S>)),
             read_ret: Some(Box::new(move |text| read_ret(text).map(Ret::of::<S>))),
@@ -150,13 +151,18 @@ impl WorkloadType {
     ///
     /// # Panics
     /// If nodes that serve `S` do not serve it.
-    pub(super) fn of<S: Service>(&self, mix: &Args, script: Option<&[Line]>) -> Box<dyn Workload<S>> {
+    pub(super) fn of<S: Service>(
+        &self,
+        mix: &Args,
+        long_runs: LongRuns,
+        script: Option<&[Line]>,
+    ) -> Box<dyn Workload<S>> {
         let of_service = "scenarios with an unsupported workload are rejected when they are loaded";
         if let Some(lines) = script {
             let typed = |line: &Line| line.clone().map(|op| op.typed::<S>().cloned()).expect(of_service);
             return Box::new(Script::<S::Op>::new(&lines.iter().map(typed).collect::<Vec<Scripted<S::Op>>>()));
         }
-        match (self.build)(mix).downcast::<Box<dyn Workload<S>>>() {
+        match (self.build)(mix, long_runs).downcast::<Box<dyn Workload<S>>>() {
             Ok(own) => *own,
             Err(other) => Box::new(Member(*other.downcast::<Box<dyn Workload<Any>>>().expect(of_service))),
         }
@@ -166,7 +172,7 @@ impl WorkloadType {
 fn sample<S: Service>(workload: &WorkloadType, mix: &Args) -> Vec<(ClientId, Op)> {
     const CLIENTS: usize = 2;
     const OPERATIONS: usize = 60;
-    let (workload, rng) = (workload.of::<S>(mix, None), &mut Seed(0).stream("sample"));
+    let (workload, rng) = (workload.of::<S>(mix, LongRuns::Bounded, None), &mut Seed(0).stream("sample"));
     let (mut objects, mut last, mut sample) = (Objects::<S>::default(), [const { None }; CLIENTS], Vec::new());
     for step in 0..OPERATIONS {
         let id = OpId { client: ClientId::at(step % CLIENTS), seq: (step / CLIENTS) as u32 + 1 };

@@ -2,8 +2,7 @@
 //! that the cost of an operation does not depend on the length of the run.
 
 use crate::id::{Key, OpId};
-use crate::param::Args;
-use crate::plan::long_runs::is_bounded;
+use crate::plan::LongRuns;
 use crate::rng::Stream;
 
 /// The number of a client's operations before the limits of this module apply. Shorter runs are
@@ -32,14 +31,14 @@ pub(super) enum Keys {
 }
 
 impl Keys {
-    /// Returns `RenewedLate`, or `Fixed` if long runs with this mix are unbounded.
-    pub(super) fn renewed_late(keys: u64, mix: &Args) -> Keys {
-        if is_bounded(mix) { Keys::RenewedLate { keys } } else { Keys::Fixed { keys } }
+    /// Returns `RenewedLate`, or `Fixed` if long runs are unbounded.
+    pub(super) fn renewed_late(keys: u64, long_runs: LongRuns) -> Keys {
+        if long_runs == LongRuns::Bounded { Keys::RenewedLate { keys } } else { Keys::Fixed { keys } }
     }
 
-    /// Returns `Rotated`, or `Renewed` if long runs with this mix are unbounded.
-    pub(super) fn rotated(keys: u64, renew: u64, mix: &Args) -> Keys {
-        if is_bounded(mix) { Keys::Rotated { keys, renew } } else { Keys::Renewed { keys, renew } }
+    /// Returns `Rotated`, or `Renewed` if long runs are unbounded.
+    pub(super) fn rotated(keys: u64, renew: u64, long_runs: LongRuns) -> Keys {
+        if long_runs == LongRuns::Bounded { Keys::Rotated { keys, renew } } else { Keys::Renewed { keys, renew } }
     }
 
     pub(super) fn pick(self, id: OpId, rng: &mut Stream) -> Key {

@@ -8,7 +8,7 @@ use crate::history::History;
 use crate::hosted_workload::HostedWorkload;
 use crate::id::{NodeId, OpId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape};
-use crate::plan::{ClientPlan, Plan};
+use crate::plan::{LongRuns, Plan};
 use crate::rng::Stream;
 use crate::run::Verdict;
 use crate::script::Script;
@@ -74,7 +74,7 @@ pub struct WorkloadType {
     /// The keys in `[clients]` besides the common ones.
     pub params: &'static [Param],
     /// Creates the workload from the values of `params`.
-    pub build: fn(&Args) -> Box<dyn Workload<any::Any>>,
+    pub build: fn(&Args, LongRuns) -> Box<dyn Workload<any::Any>>,
     /// Reads one of its operations, as it is shown.
     pub read: fn(&str) -> Result<any::Op, NotAnOperation>,
 }
@@ -82,10 +82,10 @@ pub struct WorkloadType {
 impl WorkloadType {
     /// Returns the workload for a plan: its script if it has one, else the random operations of
     /// this workload.
-    pub fn of(&self, plan: &ClientPlan) -> Box<dyn Workload<any::Any>> {
-        match &plan.script {
+    pub fn of(&self, plan: &Plan) -> Box<dyn Workload<any::Any>> {
+        match &plan.clients.script {
             Some(lines) => Box::new(Script::new(lines)),
-            None => (self.build)(&plan.mix),
+            None => (self.build)(&plan.clients.mix, plan.limits.long_runs),
         }
     }
 
@@ -101,7 +101,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
         name: "register",
         doc: "reads and writes of registers",
         params: &[KEYS, READS],
-        build: |args| Box::new(Mix::new(args, Object::Register)),
+        build: |args, _| Box::new(Mix::new(args, Object::Register)),
         read: |text| text.parse().map(any::Op::Register),
     },
     WorkloadType {
@@ -113,14 +113,14 @@ pub static WORKLOADS: &[WorkloadType] = &[
             weight("cas", 15, "the percentage of compare-and-sets; a client that knows no value reads instead"),
             weight("delete", 5, "the percentage of operations that are deletes"),
         ],
-        build: |args| Box::new(KvMix { keys: keys(args), weights: weights(args, &["cas", "delete"]) }),
+        build: |args, _| Box::new(KvMix { keys: keys(args), weights: weights(args, &["cas", "delete"]) }),
         read: |text| text.parse().map(any::Op::Kv),
     },
     WorkloadType {
         name: "counter",
         doc: "reads and increments of counters; detects an increment that is applied twice",
         params: &[KEYS, READS],
-        build: |args| Box::new(Mix::new(args, Object::Counter)),
+        build: |args, _| Box::new(Mix::new(args, Object::Counter)),
         read: |text| text.parse().map(any::Op::Counter),
     },
     WorkloadType {
@@ -137,8 +137,8 @@ pub static WORKLOADS: &[WorkloadType] = &[
                      unset, after 2000, and then after every 50 per list)",
             },
         ],
-        build: |args| {
-            let keys = args.get("renew").map_or_else(|| Keys::renewed_late(keys(args), args), |_| renewed(args));
+        build: |args, long_runs| {
+            let keys = args.get("renew").map_or_else(|| Keys::renewed_late(keys(args), long_runs), |_| renewed(args));
             Box::new(Mix { keys, ..Mix::new(args, Object::List) })
         },
         read: |text| text.parse().map(any::Op::List),
@@ -161,7 +161,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
                 doc: "the number of upcoming objects from which each proposal picks one at random",
             },
         ],
-        build: |args| Box::new(Proposals { keys: keys(args), spread: args.count("spread") }),
+        build: |args, _| Box::new(Proposals { keys: keys(args), spread: args.count("spread") }),
         read: |text| text.parse().map(any::Op::Consensus),
     },
     WorkloadType {
@@ -183,7 +183,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
                 doc: "the number of transactions after which a client moves to new lists, which keeps lists short",
             },
         ],
-        build: |args| {
+        build: |args, _| {
             Box::new(Transactions { keys: renewed(args), weights: weights(args, &[]), steps: args.count("steps") })
         },
         read: |text| text.parse().map(any::Op::Lists),
@@ -214,9 +214,9 @@ pub static WORKLOADS: &[WorkloadType] = &[
                      faster to check; after 100 moves and 2000 operations, it returns to the first directories",
             },
         ],
-        build: |args| {
+        build: |args, long_runs| {
             Box::new(FileMix {
-                keys: Keys::rotated(keys(args), args.count("renew"), args),
+                keys: Keys::rotated(keys(args), args.count("renew"), long_runs),
                 weights: weights(args, &[]),
                 names: args.count("names"),
                 pieces: args.count("pieces"),
@@ -231,7 +231,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
             KEYS,
             weight("dequeues", 55, "the percentage of operations that are dequeues; the rest are enqueues"),
         ],
-        build: |args| {
+        build: |args, _| {
             let dequeues = args.count("dequeues") as u32;
             let keys = Keys::Fixed { keys: keys(args) };
             Box::new(Mix { keys, weights: vec![dequeues, 100 - dequeues], object: Object::Queue })

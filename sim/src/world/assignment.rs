@@ -36,7 +36,7 @@ impl Assignment {
 pub(super) fn rotates(plan: &Plan) -> bool {
     let has_sessions = || {
         let orders_sessions = matches!(
-            Isolation::of(&plan.clients),
+            Isolation::of(&plan.check),
             Isolation::Level(Level::StrongSessionSerializable | Level::StrongSessionSnapshotIsolation)
                 | Isolation::StrongSessionReadCommitted
                 | Isolation::StrongSessionReadUncommitted

@@ -13,7 +13,7 @@ use crate::spec::Spec;
 pub(super) fn judge_history<S: Spec>(history: &History<S>, plan: &Plan) -> Verdict {
     let budget = linearizable::Budget { states: plan.check.states, bytes: plan.check.bytes };
     if let Some(transactions) = transactions::of_clients(history).filter(|history| !history.is_empty()) {
-        return judge_isolation(&transactions, history, Isolation::of(&plan.clients), budget);
+        return judge_isolation(&transactions, history, Isolation::of(&plan.check), budget);
     }
     judge(history, budget)
 }

@@ -62,7 +62,7 @@ enum Relation {
 impl Sequence {
     /// Returns the sequence of a plan, and adds the events that it needs to `interest`.
     pub(super) fn new(plan: &Plan, interest: &mut Interest) -> Option<Box<Sequence>> {
-        let items = plan.sequence()?;
+        let items = plan.has_sequence().then(|| plan.expect.sequence.clone())?;
         *interest = items
             .iter()
             .fold(interest.with(Interest::CHANGE), |all, item| all.with(Interest::of_trigger(&item.trigger)));

@@ -66,7 +66,7 @@ const FOLLOWER: (Role, u64) = (Role::Follower, 1);
 fn run<const IS_RAFT: bool>(claims: Claims, command: Option<(&str, &[(&str, &str)])>) -> Run<Kv> {
     let mut plan = Plan::without_faults(3, Span::secs(2));
     plan.clients.count = 0;
-    plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(1), within: Span::secs(1) });
+    plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(1), Span::secs(1)));
     let planned = |(kind, params)| PlannedFault::new(kind, params).expect("a fault").at(Span::millis(500));
     plan.faults.extend(command.map(planned));
     world::run::<Host<IS_RAFT>>(&plan, &claims, &Puts, Seed(0), None)

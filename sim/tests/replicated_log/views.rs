@@ -23,7 +23,7 @@ fn plan(nodes: usize) -> Plan {
         fault("partition", &[]),
         fault("isolate", &[("node", "leader")]),
     ];
-    plan.heal = Some(Heal { at: Instant::ZERO + Span::millis(2_500), within: Span::millis(1_500) });
+    plan.heal = Some(Heal::new(Instant::ZERO + Span::millis(2_500), Span::millis(1_500)));
     plan
 }
 

@@ -126,9 +126,8 @@ pub(crate) fn adding(_: OpId, _: Option<&(CounterOp, Ret)>, rng: &mut Stream) ->
 /// some time. Histories are not checked.
 pub(crate) fn calm() -> Plan {
     let delay = Delay::Uniform(Span::millis(1), Span::millis(5));
+    let usual = Plan::without_faults(3, Span::secs(2));
     Plan {
-        nodes: 3,
-        duration: Span::secs(2),
         network: NetworkPlan {
             delay,
             client_delay: delay,
@@ -144,28 +143,15 @@ pub(crate) fn calm() -> Plan {
         clock: ClockPlan { offset: (-1_000_000, 1_000_000), drift: Ppm::new(100) },
         clients: ClientPlan {
             count: 2,
-            start: Instant::ZERO,
             pause: Delay::Uniform(Span::millis(1), Span::millis(20)),
-            open: false,
             timeout: Span::millis(100),
             give_up: Span::millis(400),
             workload: "adding",
-            mix: Args::default(),
-            script: None,
+            ..usual.clients
         },
-        faults: Vec::new(),
-        heal: None,
-        check: CheckPlan {
-            linearizable: false,
-            at_once: false,
-            invariants: None,
-            states: 1_000_000,
-            bytes: 10_000_000,
-        },
-        limits: Limits { events: 1_000_000, pending: 100_000, instant: 10_000 },
-        states: false,
-        restores_quorum: true,
-        fork: None,
+        check: CheckPlan { linearizable: false, states: 1_000_000, bytes: 10_000_000, ..usual.check },
+        limits: Limits { events: 1_000_000, pending: 100_000, instant: 10_000, ..usual.limits },
+        ..usual
     }
 }
 

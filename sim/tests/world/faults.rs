@@ -341,7 +341,7 @@ fn the_budget_of_nodes_out_of_order_is_kept() {
 
 #[test]
 fn the_heal_undoes_all_but_permanent_faults_and_demands_progress() {
-    let heal = Some(Heal { at: Instant::ZERO + Span::secs(1), within: Span::millis(900) });
+    let heal = Some(Heal::new(Instant::ZERO + Span::secs(1), Span::millis(900)));
     let forever = |kind: &str, node: &str| {
         let mut fault = fault(kind, &[("node", target(node))], AT, None);
         fault.permanent = true;

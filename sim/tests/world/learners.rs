@@ -84,7 +84,7 @@ impl Node for Server {
 #[test]
 fn a_reachable_learner_must_catch_up() {
     let mut plan = Plan::without_faults(3, Span::secs(2));
-    plan.heal = Some(Heal { at: Instant::ZERO + Span::millis(500), within: Span::secs(1) });
+    plan.heal = Some(Heal::new(Instant::ZERO + Span::millis(500), Span::secs(1)));
     let run = |plan: &Plan, is_listed, is_replicated| -> Run<Counter> {
         world::run::<Server>(plan, &Config { is_listed, is_replicated }, &adding, Seed(0), None)
     };

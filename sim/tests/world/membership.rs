@@ -105,7 +105,7 @@ fn run(says: &Vec<Says>, faults: &[(&str, &str, bool)]) -> Run<Counter> {
         PlannedFault { permanent: *permanent, ..fault(kind, &params, at, None) }
     };
     let faults = faults.iter().enumerate().map(fault).collect();
-    let heal = Some(Heal { at: Instant::ZERO + Span::secs(1), within: Span::millis(900) });
+    let heal = Some(Heal::new(Instant::ZERO + Span::secs(1), Span::millis(900)));
     let plan = Plan { nodes: 5, heal, faults, ..calm() };
     world::run::<Club>(&plan, says, &adding, Seed(1), None)
 }
@@ -204,7 +204,7 @@ fn a_change_that_an_operator_has_asked_for_must_end() {
     let asked = |says: &Vec<Says>, away: &[PlannedFault]| {
         let params = [("node", target("n1")), ("members", target("n2"))];
         let command = fault("reconfigure", &params, Span::millis(500), None);
-        let heal = Some(Heal { at: Instant::ZERO + Span::secs(1), within: Span::millis(900) });
+        let heal = Some(Heal::new(Instant::ZERO + Span::secs(1), Span::millis(900)));
         let plan = Plan { nodes: 5, heal, faults: [&[command], away].concat(), ..calm() };
         world::run::<Club>(&plan, says, &adding, Seed(1), None).verdict
     };

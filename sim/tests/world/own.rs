@@ -111,7 +111,7 @@ impl Invariants<Shop> for Enough {
 }
 
 fn shake(faults: Vec<PlannedFault>, said: Said) -> (Run<Counter>, Vec<Json>) {
-    let heal = Some(Heal { at: Instant::ZERO + Span::secs(1), within: Span::millis(900) });
+    let heal = Some(Heal::new(Instant::ZERO + Span::secs(1), Span::millis(900)));
     let plan = Plan { nodes: 4, faults, heal, ..calm() };
     let mut lines = Vec::new();
     let run = world::run::<Shop>(&plan, &said, &adding, Seed(1), Some(&mut |line| lines.push(line)));

@@ -6,7 +6,7 @@ use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, NoMessage, Node, Op, Recovered};
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::plan::safeguards::MAX_LATENCY;
+use shaketable_sim::plan::expect::MAX_LATENCY;
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::Verdict;
@@ -55,7 +55,7 @@ impl Node for Server {
 /// Runs three nodes with these faults, each from 100 ms on for three seconds. Returns the verdict.
 fn verdict(willing: bool, faults: &[PlannedFault]) -> Verdict {
     let mut plan = Plan { duration: Span::secs(5), faults: faults.to_vec(), ..calm() };
-    plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(4), within: Span::millis(900) });
+    plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(4), Span::millis(900)));
     plan.clients.timeout = Span::millis(20);
     world::run::<Server>(&plan, &(willing, 1), &adding, Seed(1), None).verdict
 }
@@ -90,10 +90,10 @@ fn nothing_is_demanded_without_an_undisturbed_quorum() {
 fn a_cluster_in_which_most_operations_fail_exceeds_a_latency_bound() {
     let verdict = |one_in| {
         let mut plan = Plan { duration: Span::secs(5), ..calm() };
-        plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(1), within: Span::secs(2) });
+        plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(1), Span::secs(2)));
         (plan.clients.timeout, plan.clients.give_up) = (Span::millis(20), Span::millis(20));
         let bound = Args::new(vec![("p50", Value::Span(Span::millis(100)))]);
-        plan.clients.mix.set(MAX_LATENCY.stored, Value::Table(bound));
+        plan.expect.read_bounds(&Args::new(vec![(MAX_LATENCY, Value::Table(bound))]));
         world::run::<Server>(&plan, &(true, one_in), &adding, Seed(1), None).verdict
     };
     assert_eq!(verdict(2), Verdict::Pass);

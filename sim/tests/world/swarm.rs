@@ -29,7 +29,7 @@ fn bold() -> FaultModel {
 }
 
 fn plan() -> Plan {
-    Plan { heal: Some(Heal { at: Instant::ZERO + Span::millis(1_500), within: Span::millis(400) }), ..calm() }
+    Plan { heal: Some(Heal::new(Instant::ZERO + Span::millis(1_500), Span::millis(400))), ..calm() }
 }
 
 fn drawn(tolerance: &FaultModel, seeds: u64) -> Vec<Vec<PlannedFault>> {

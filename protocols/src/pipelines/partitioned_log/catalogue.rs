@@ -214,7 +214,7 @@ mod tests {
             let mut config = config(&Args::defaults(PARAMS)).unwrap();
             config.layer.rules = rules;
             let mut plan = Plan::without_faults(8, Span::secs(9));
-            plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(3), within: Span::secs(6) });
+            plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(3), Span::secs(6)));
             plan.check.linearizable = false;
             let wipe = PlannedFault::new("wipe", &[("node", "n4")]).unwrap().at(Span::secs(1));
             plan.faults.extend(wipes.then(|| wipe.lasting(Span::millis(500), Span::millis(500))));

@@ -1,6 +1,6 @@
 //! Whether a scenario has its properties.
 
-use shaketable_sim::plan::safeguards::SHARE;
+use shaketable_sim::plan::expect::SHARE;
 use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};

@@ -33,9 +33,6 @@ pub(crate) const CLOCK_FAULT_ADVICE: &str = "clock-fault";
 /// The name of the protocol, and of its table.
 pub(crate) const PROGRAM: &str = "program";
 
-/// The key of `[clients]` that holds the client program.
-pub(crate) const CLIENT_COMMAND: &str = "command";
-
 /// The key of `[program]` that selects the file-system model.
 pub(crate) const FILE_SYSTEM: &str = "file-system";
 
@@ -411,11 +408,8 @@ pub(crate) static LIST: &[Param] = &[
 ];
 
 /// The further keys of `[clients]`.
-pub(crate) static PROGRAM_CLIENTS: &[Param] = &[optional(
-    CLIENT_COMMAND,
-    Shape::Text,
-    "the client program, which reads operations and writes results as JSON lines",
-)];
+pub(crate) static PROGRAM_CLIENTS: &[Param] =
+    &[optional("command", Shape::Text, "the client program, which reads operations and writes results as JSON lines")];
 
 /// Returns whether the scenario chooses the keys of a parameter.
 pub(crate) fn is_open_table(param: &Param) -> bool {

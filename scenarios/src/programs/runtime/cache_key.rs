@@ -3,7 +3,6 @@
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::plan::safeguards::ASSIGNMENT;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::sort::CompactSort;
 
@@ -31,11 +30,11 @@ pub(super) fn of(program: &Program, setting: &Setting<'_>) -> String {
     }
     let faults: Vec<String> = plan.faults.iter().map(describe_fault).collect();
     let mut plan = Plan { faults: Vec::new(), ..plan.clone() };
-    plan.enable_all_properties();
+    plan.check.disabled = None;
     plan.clients.mix = sorted(&plan.clients.mix);
     if driver(program) != Driver::Clients {
         // It has no effect without clients, so a case does not state it.
-        plan.clients.mix.remove(ASSIGNMENT.stored);
+        plan.clients.round_robin = None;
     }
 
     // What the loader has resolved on the host, and the values that `args` only refers to.

@@ -2,7 +2,6 @@
 
 use shaketable_sim::param::{Args, Shape, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::plan::guarantee::ON_REJECTION;
 use shaketable_sim::protocol::Mode;
 use shaketable_sim::protocol::internal::shipped_workloads;
 use shaketable_sim::rng::{Delay, Stream};
@@ -90,13 +89,13 @@ fn pacing(run: &mut Scenario, pattern: Pattern, timeout: Span, rng: &mut Stream)
         if freedom.may_sample("clients", "on-rejection") && percent(rng, 20) {
             clients.timeout = multiple(rng, timeout, 100, 600);
             clients.give_up = clients.timeout;
-            clients.mix.set(ON_REJECTION, Value::Choice("give-up"));
+            clients.gives_up_on_rejection = Some(true);
         }
     }
     // Without further writes, only the protocol's own repair can bring replicas up to date.
     if let Some(heal) = heal.filter(|_| freedom.leaves_timing() && percent(rng, 50)) {
         let faulty = heal.at.since(Instant::ZERO);
-        clients.set_until(Instant::ZERO + multiple(rng, faulty, 50, 100));
+        clients.until = Some(Instant::ZERO + multiple(rng, faulty, 50, 100));
         // Pending operations must end before replicas are compared.
         run.plan.duration = run.plan.duration + clients.give_up + clients.timeout;
     }
@@ -177,8 +176,6 @@ fn workload_args(workload: &WorkloadType, pattern: Pattern, heals: bool, rng: &m
 
 fn with_workload(run: &Scenario, workload: &'static WorkloadType, args: &Args) -> Plan {
     let mut plan = run.plan.clone();
-    run.workload.params.iter().for_each(|param| plan.clients.mix.remove(param.name));
-    args.iter().for_each(|(name, value)| plan.clients.mix.set(name, value.clone()));
-    plan.clients.workload = workload.name;
+    (plan.clients.workload, plan.clients.mix) = (workload.name, args.clone());
     plan
 }

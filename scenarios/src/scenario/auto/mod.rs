@@ -27,8 +27,6 @@ use std::sync::{Arc, OnceLock};
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{DefaultValue, Literal, Param, Raw, Shape, Value};
-use shaketable_sim::plan::guarantee::LEADER_CHANGES;
-use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::{ExtraFault, Mode};
 use shaketable_sim::rng::{Delay, Seed, Stream};
@@ -293,7 +291,7 @@ impl Scenario {
             run.require_guarantees(rng);
         }
         if let Some(heal) = run.plan.heal.filter(|_| self.freedom.leaves_timing()) {
-            run.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(heal.within.times(EXTENSION_FACTOR)));
+            run.plan.set_extend_to(Some(heal.within.times(EXTENSION_FACTOR)));
         }
         run
     }
@@ -307,12 +305,11 @@ impl Scenario {
             let heal = heal?;
             let within = heal.within.min(self.fault_model().patience.times(timeouts).max(Span::secs(1)));
             let mut early = self.clone();
-            early.plan.clients.mix.remove(EXTEND_TO.stored);
-            early.plan.heal = Some(Heal { within, ..heal });
+            early.plan.heal = Some(Heal::new(heal.at, within));
             early.plan.duration = heal.at.since(Instant::ZERO) + within + Span::millis(1);
             // In this short time, even an unstable cluster has few elections.
-            if self.plan.leader_change_limit().is_some() {
-                early.plan.clients.mix.set(LEADER_CHANGES, Value::Count(0));
+            if self.plan.check.leader_changes.is_some() {
+                early.plan.check.leader_changes = Some(0);
             }
             // With less time than the protocol requires, checks after the heal may not apply yet.
             early.misfits(&early.config, &early.plan).iter().all(|(key, _)| *key != "heal").then_some(early)

@@ -4,7 +4,6 @@
 //! ranges. A run with a heal also checks liveness, and stays close to the defaults.
 
 use shaketable_sim::param::{Args, DefaultValue, Param, Shape, Value};
-use shaketable_sim::plan::guarantee::LEASES;
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::Mode;
 use shaketable_sim::rng::{Delay, Seed, Stream};
@@ -66,14 +65,14 @@ pub(super) fn sample(run: &mut Scenario, selection: &Selection, modes: &[Mode], 
     }
     let is_free = ["leases", "linearizable", "level"].iter().all(|key| run.freedom.may_sample("check", key));
     if selection.has("leases") && is_free && run.protocol.has_leases(&run.config, &run.plan) {
-        run.plan.clients.mix.set(LEASES, Value::Flag(true));
+        run.plan.check.leases = Some(true);
     }
     let timeout = run.fault_model().patience;
     let unit = time_scale(run, rng);
     if sets_duration {
         let faulty = multiple(rng, unit.max(scale(timeout, 60)), 500, if heals { 1_500 } else { 3_000 });
         let faulty = faulty.min(timeout.times(LONGEST));
-        let heal = Heal { at: Instant::ZERO + faulty, within: timeout.times(RECOVERY) + faulty.times(2) };
+        let heal = Heal::new(Instant::ZERO + faulty, timeout.times(RECOVERY) + faulty.times(2));
         run.plan.heal = heals.then_some(heal);
         run.plan.duration = if heals { faulty + heal.within } else { faulty };
     }

@@ -195,7 +195,7 @@ fn every_conditional_guarantee_is_checked_and_only_under_its_conditions_sampled(
                 let is_met = conditional.is_met(&run.config, &run.plan);
                 let is_checked = match conditional.guarantee {
                     Guarantee::Linearizability => run.plan.check.linearizable && run.plan.level().is_none(),
-                    Guarantee::StableLeader => run.plan.leader_change_limit().is_some(),
+                    Guarantee::StableLeader => run.plan.check.leader_changes.is_some(),
                     _ => run.config.get("survivors").is_some(),
                 };
                 assert!(is_met || !is_checked, "{}: {}", protocol.name, conditional.doc);
@@ -216,7 +216,7 @@ fn neither_a_guarantee_nor_a_mode_changes_a_stated_key() {
     let unchecked = read("protocol = \"queue\"\n[check]\nlinearizable = false\n");
     assert!(generated(&unchecked, 100).all(|run| !run.plan.check.linearizable));
     for run in generated(&read("protocol = \"raft\"\n[network]\nloss = \"2%\"\n[clients]\nreads = 1\n"), 100) {
-        assert_eq!((run.plan.network.loss, run.plan.leader_change_limit()), (Ppm::percent(2), None));
+        assert_eq!((run.plan.network.loss, run.plan.check.leader_changes), (Ppm::percent(2), None));
         assert_eq!(run.plan.clients.mix.count("reads"), 1);
     }
 }

@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use shaketable_sim::param::{Args, Param, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::expect::{BOUNDS, SHARE};
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
-use shaketable_sim::plan::safeguards::{BOUNDS, SHARE};
 use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::internal::{PROPERTY_CHECKS, split_property};
 use shaketable_verdicts::fix::{Doubt, FailureRate};
@@ -52,18 +52,16 @@ impl Parser<'_> {
 
     fn add_bounds(&mut self, args: &Args, plan: &mut Plan) {
         for (key, _) in BOUNDS {
-            let Some((value, raw)) = args.get(key.name).zip(self.key_in(key.section, key.name)) else { continue };
+            let Some((value, raw)) = args.get(key).zip(self.key_in("expect", key)) else { continue };
             if *value == Value::Names(Vec::new()) {
                 continue;
             } else if self.runtime.driver() != Driver::Clients {
-                self.error(
-                    raw.error(format!("`{}` needs the operations of clients", key.name)).help("let a test check it"),
-                );
+                self.error(raw.error(format!("`{key}` needs the operations of clients")).help("let a test check it"));
             } else if matches!(value, Value::Table(bounds) if bounds.iter().next().is_none()) {
                 self.error(raw.error("no percentile has a bound").help("write a table such as `{ p99 = \"100ms\" }`"));
             }
-            plan.clients.mix.set(key.stored, value.clone());
         }
+        plan.expect.read_bounds(args);
     }
 
     /// Returns whether the scenario's programs may report a property with this name.
@@ -304,7 +302,7 @@ impl Parser<'_> {
             // A case follows the bounds of its scenario, and is fixed if that no longer has one.
             ("liveness", _) if sections.is_saved_case => true,
             ("liveness", _) => {
-                BOUNDS.iter().all(|(key, own)| *own != signature || self.key_in(key.section, key.name).is_some())
+                BOUNDS.iter().all(|(key, own)| *own != signature || self.key_in("expect", key).is_some())
             }
             (SEQUENCE, _) => self.key_in("expect", SEQUENCE).is_some(),
             ("lease", _) => sections.check.get("leases") == Some(&Value::Flag(true)),

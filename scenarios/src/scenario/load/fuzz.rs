@@ -7,7 +7,6 @@ use std::path::Path;
 use shaketable_reports::Expects;
 use shaketable_sim::param::{Args, Value, parse_table};
 use shaketable_sim::plan::ClientPlan;
-use shaketable_sim::plan::safeguards::{ASSIGNMENT, ROUND_ROBIN};
 use shaketable_sim::rng::Seed;
 
 use super::diagnostics::MOST_SHOWN;
@@ -95,11 +94,11 @@ fn matters(scenario: &Scenario) -> String {
     if script.is_some() {
         let ClientPlan { pause, open, mix, .. } = &mut plan.clients;
         (*pause, *open, *mix) = (plan.network.delay, false, Args::default());
+        // These only observe a run, or take their default from the kind of loop.
+        (plan.expect, plan.columns, plan.clients.round_robin) = Default::default();
     }
     // A saved case states the default of an open loop.
-    if plan.clients.open && plan.clients.mix.get(ASSIGNMENT.stored) == Some(&Value::Choice(ROUND_ROBIN)) {
-        plan.clients.mix.remove(ASSIGNMENT.stored);
-    }
+    plan.clients.round_robin = plan.clients.round_robin.or(plan.clients.open.then_some(true));
     format!("{plan:#?}\n{script:#?}")
 }
 

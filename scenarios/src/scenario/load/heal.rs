@@ -2,7 +2,6 @@
 
 use shaketable_sim::param::{Raw, RawKind, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::time::{Instant, Span};
 
 use super::safeguards::set_default;
@@ -15,6 +14,15 @@ fn upper_end(raw: &Raw) -> Option<Span> {
         RawKind::Text(text) => text.parse().ok(),
         RawKind::List(ends) => upper_end(ends.last()?),
         _ => None,
+    }
+}
+
+/// Returns whether the heal of a plan with its stated faults ends permanent ones.
+pub(super) fn restores_quorum(sections: &Sections, plan: &Plan) -> bool {
+    match sections.heal.as_ref().and_then(|heal| heal.get("restore-quorum")) {
+        Some(stated) => *stated == Value::Flag(true),
+        // A hunt may add a heal, along with generated faults.
+        None => plan.heal.is_none() || !plan.has_permanent_failure(),
     }
 }
 
@@ -34,15 +42,15 @@ impl Parser<'_> {
             Some(within) if within > rest => (rest, Some(within)),
             Some(within) => (within, is_new_program.then_some(within)),
             // For programs, the longer of `within` and `extend-to` is the bound.
-            None if is_new_program && states(EXTEND_TO.name) => {
-                let stated = self.root.get("heal").and_then(|heal| upper_end(heal.get(EXTEND_TO.name)?));
+            None if is_new_program && states("extend-to") => {
+                let stated = self.root.get("heal").and_then(|heal| upper_end(heal.get("extend-to")?));
                 (stated.filter(|&bound| bound > Span::ZERO).map_or(rest, |bound| bound.min(rest)), None)
             }
             None if self.runs_programs() => (rest, is_new_program.then(|| self.runtime.recovery_bound().max(duration))),
             None => (rest, Some(self.runtime.recovery_bound())),
         };
         heal.set("within", Value::Span(within));
-        bound.into_iter().for_each(|bound| set_default(heal, EXTEND_TO, Value::Span(bound)));
+        bound.into_iter().for_each(|bound| set_default(heal, "extend-to", Value::Span(bound)));
     }
 
     /// Returns 60% of the duration, or a later time that lets the stated faults run their course.
@@ -63,7 +71,7 @@ impl Parser<'_> {
     /// need more time after the heal than the duration leaves.
     pub(super) fn leave_time_to_recover(&self, plan: &mut Plan, fits: &dyn Fn(&Plan) -> bool) {
         let Some(bound) = plan.extend_to().filter(|_| !self.runs_programs()) else { return };
-        let is_fixed = ["at", "within", EXTEND_TO.name].iter().all(|key| self.key_in("heal", key).is_some());
+        let is_fixed = ["at", "within", "extend-to"].iter().all(|key| self.key_in("heal", key).is_some());
         while let Some(mut heal) = plan.heal.filter(|heal| !is_fixed && heal.within < bound && !fits(plan)) {
             heal.within = heal.within.times(2).max(Span::secs(1)).min(bound);
             (plan.heal, plan.duration) = (Some(heal), heal.at.since(Instant::ZERO) + heal.within);

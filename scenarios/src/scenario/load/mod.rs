@@ -21,10 +21,10 @@ use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
 use crate::programs::keys::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
+use crate::stored::case_defaults;
 use crate::stored::{program_cases, program_identity};
 
 #[cfg(feature = "programs")]
-mod assumptions;
 mod compose;
 mod diagnostics;
 mod expect;
@@ -134,7 +134,10 @@ impl Parser<'_> {
         let recorded = self.recorded(expected.as_ref().map(|(_, seeds)| seeds));
         let ((protocol, bug), mut plan) = (what?, plan?);
         plan.faults = faults;
-        assumptions::complete(&sections, protocol, &mut plan);
+        plan.restores_quorum = heal::restores_quorum(&sections, &plan);
+        if sections.is_saved_case {
+            case_defaults::apply(self.root, protocol.has_default_fault_model, &mut plan);
+        }
         self.observations(&sections, protocol, &mut plan);
         let workload = workload?;
         let script = sections.script(workload);

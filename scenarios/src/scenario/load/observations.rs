@@ -4,7 +4,7 @@ use shaketable_reports::Column;
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::plan::safeguards::{COLUMNS, FIGURE_BOUNDS};
+use shaketable_sim::plan::expect::FIGURE_BOUNDS;
 use shaketable_sim::plan::sequence::{ITEM, SEQUENCE, read_return, single_node};
 use shaketable_sim::protocol::internal::{Bound, Figure, Invalid};
 
@@ -44,7 +44,7 @@ pub(crate) fn select_columns(scenarios: &mut [Scenario], names: &[String]) -> Re
         }
     }
     for scenario in scenarios.iter_mut().filter(|_| !names.is_empty()) {
-        scenario.plan.clients.mix.set(COLUMNS.stored, Value::Names(names.to_vec()));
+        scenario.plan.columns = names.to_vec();
     }
     Ok(())
 }
@@ -60,7 +60,7 @@ impl Scenario {
 impl Parser<'_> {
     /// Adds the columns and the sequence to a plan, and validates the figures of its bounds.
     pub(super) fn observations(&mut self, sections: &Sections, protocol: &ProtocolType, plan: &mut Plan) {
-        let (columns, bounds) = (self.root.get(COLUMNS.name), self.key_in(FIGURE_BOUNDS.section, FIGURE_BOUNDS.name));
+        let (columns, bounds) = (self.root.get("columns"), self.key_in("expect", FIGURE_BOUNDS));
         for list in [columns, bounds, self.key_in("expect", SEQUENCE)] {
             if let Some(extra) = items(list).get(MAX_ITEMS) {
                 return self.error(extra.error(format!("this list is limited to {MAX_ITEMS} items")));
@@ -77,15 +77,13 @@ impl Parser<'_> {
                 self.error(raw.error(message).help(help));
             }
         }
-        sections
-            .top
-            .get(COLUMNS.name)
-            .into_iter()
-            .for_each(|names| plan.clients.mix.set(COLUMNS.stored, names.clone()));
+        if let Some(Value::Names(names)) = sections.top.get("columns") {
+            plan.columns.clone_from(names);
+        }
         if let Some(raw) = self.key_in("expect", SEQUENCE) {
             let sequence = self.sequence(raw, sections, protocol);
-            if !sequence.is_empty() {
-                plan.set_sequence(sequence);
+            if self.errors.is_empty() {
+                plan.set_sequence(&sequence);
             }
         }
     }

@@ -1,7 +1,6 @@
-//! The defaults of [`shaketable_sim::plan::safeguards`], which depend on the kind of scenario.
+//! The defaults that keep a run of programs from passing untested, failing early or stalling.
 
 use shaketable_sim::param::{Args, Raw, Value};
-use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, Key, RANDOM, ROUND_ROBIN, STORM};
 
 use super::sections::Sections;
 use super::{Parser, span};
@@ -11,9 +10,9 @@ use crate::runtime::Driver;
 const STORM_MESSAGES: u64 = 5_000;
 const PENDING_EVENTS: u64 = 50_000;
 
-pub(super) fn set_default(args: &mut Args, key: Key, value: Value) {
-    if args.get(key.name).is_none() {
-        args.set(key.name, value);
+pub(super) fn set_default(args: &mut Args, key: &'static str, value: Value) {
+    if args.get(key).is_none() {
+        args.set(key, value);
     }
 }
 
@@ -24,15 +23,10 @@ impl<'a> Parser<'a> {
             sections.clients.set("count", Value::Count(slots as u64));
         }
         self.complete_heal(sections);
-        if sections.is_saved_case {
-            // An open loop without the key is older than round-robin assignment.
-            if sections.clients.get("loop") == Some(&Value::Choice("open")) {
-                set_default(&mut sections.clients, ASSIGNMENT, Value::Choice(RANDOM));
-            }
-        } else if self.runs_programs() {
+        if !sections.is_saved_case && self.runs_programs() {
             self.use_lan(&mut sections.network);
-            set_default(&mut sections.clients, ASSIGNMENT, Value::Choice(ROUND_ROBIN));
-            set_default(&mut sections.limits, STORM, Value::Count(STORM_MESSAGES));
+            set_default(&mut sections.clients, "node-assignment", Value::Choice("round-robin"));
+            set_default(&mut sections.limits, "storm", Value::Count(STORM_MESSAGES));
             if self.key_in("limits", "pending").is_none() {
                 sections.limits.set("pending", Value::Count(PENDING_EVENTS));
             }
@@ -50,14 +44,14 @@ impl<'a> Parser<'a> {
     }
 
     fn validate_safeguards(&mut self, sections: &Sections) {
-        if let Some(raw) = self.key_in(STORM.section, STORM.name).filter(|_| !self.runs_programs()) {
+        if let Some(raw) = self.key_in("limits", "storm").filter(|_| !self.runs_programs()) {
             self.error(raw.error("`storm` applies only to programs").help("remove `storm`"));
         }
-        if let (Some(heal), Some(raw)) = (&sections.heal, self.key_in(EXTEND_TO.section, EXTEND_TO.name))
-            && let (Some(within), Some(limit)) = (span(heal, "within"), span(heal, EXTEND_TO.name))
+        if let (Some(heal), Some(raw)) = (&sections.heal, self.key_in("heal", "extend-to"))
+            && let (Some(within), Some(limit)) = (span(heal, "within"), span(heal, "extend-to"))
             && limit < within
-// A saved case states the rest of its run as `within`.
-&& !sections.is_saved_case
+            // A saved case states the rest of its run as `within`.
+            && !sections.is_saved_case
         {
             self.error(raw.error(format!("`extend-to` is shorter than `within`, which is {within}")));
         }

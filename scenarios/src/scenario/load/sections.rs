@@ -2,13 +2,12 @@
 
 use shaketable_sim::faults::SCHEDULE;
 use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, nearest, suggest};
-use shaketable_sim::plan::guarantee::{CHECK_KEYS, client_keys};
-use shaketable_sim::plan::long_runs::{self, UNBOUNDED};
-use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, STORM};
-use shaketable_sim::plan::{CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, Limits, NetworkPlan, Plan};
+use shaketable_sim::plan::{
+    CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, Limits, NetworkPlan, Plan, client_keys,
+};
 
 use super::Parser;
-use crate::programs::keys::{CLIENT_COMMAND, PROGRAM};
+use crate::programs::keys::PROGRAM;
 use crate::registry::{Bug, Line, ProtocolType, WorkloadType};
 use crate::scenario::tables::{SECTIONS, TOP, milestones, section};
 
@@ -37,43 +36,16 @@ impl Sections {
     /// # Panics
     /// If a value is missing.
     pub(super) fn plan(&self, workload: &WorkloadType) -> Plan {
-        let mut clients = ClientPlan::drawing(&self.clients, workload.name, workload.params);
-        for (key, name) in CHECK_KEYS {
-            self.check.get(key).into_iter().for_each(|value| clients.mix.set(name, value.clone()));
-        }
-        for (key, section) in
-            [(ASSIGNMENT, Some(&self.clients)), (EXTEND_TO, self.heal.as_ref()), (STORM, Some(&self.limits))]
-        {
-            let value = section.and_then(|section| section.get(key.name));
-            value.into_iter().for_each(|value| clients.mix.set(key.stored, value.clone()));
-        }
-        if let Some(command) = self.clients.get(CLIENT_COMMAND) {
-            clients.mix.set(CLIENT_COMMAND, command.clone());
-        }
-        let mut plan = Plan {
-            nodes: self.top.count("nodes") as usize,
-            duration: self.top.span("duration"),
+        Plan {
             network: NetworkPlan::from_args(&self.network),
             disk: DiskPlan::from_args(&self.disk),
             clock: ClockPlan::from_args(&self.clock),
-            clients,
-            faults: Vec::new(),
+            clients: ClientPlan::drawing(&self.clients, workload.name, workload.params),
             heal: self.heal.as_ref().map(Heal::from_args),
-            restores_quorum: true,
             check: CheckPlan::from_args(&self.check),
             limits: Limits::from_args(&self.limits),
-            states: false,
-            fork: None,
-        };
-        let is_unbounded = match self.limits.get(long_runs::KEY) {
-            Some(value) => *value == Value::Choice(UNBOUNDED),
-            // A case has the key where it matters, unless it is older than the bounds.
-            None => self.is_saved_case && plan.may_reach_bounds(self.clients.get("script").is_some()),
-        };
-        if is_unbounded {
-            plan.set_unbounded();
+            ..Plan::without_faults(self.top.count("nodes") as usize, self.top.span("duration"))
         }
-        plan
     }
 
     /// Returns the script, if there is one. Invalid lines are left out; [`Parser::validate`]

@@ -6,7 +6,7 @@
 
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::param::{Entry, Raw, RawKind, Value};
-use shaketable_sim::plan::safeguards::{BOUNDS, EXTEND_TO};
+use shaketable_sim::plan::expect::BOUNDS;
 use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::PROGRAM;
@@ -164,8 +164,8 @@ impl Settings {
     /// Returns whether a setting is a bound that the user has stated. With `extend-to`, that key is
     /// the recovery bound, and `within` only the rest of the run.
     fn is_bound(&self, setting: &Setting) -> bool {
-        BOUNDS.iter().any(|(key, _)| setting.is_below(&[key.section, key.name]))
-            || (setting.is_below(WITHIN) && self.hash_below(&["heal", EXTEND_TO.name]).is_none())
+        BOUNDS.iter().any(|(key, _)| setting.is_below(&["expect", *key]))
+            || (setting.is_below(WITHIN) && self.hash_below(&["heal", "extend-to"]).is_none())
     }
 
     pub(super) fn fingerprint(&self) -> Fingerprint {
@@ -219,8 +219,7 @@ impl Settings {
         for setting in present.0.iter().chain(self.0.iter().filter(|own| present.get(&own.key).is_none())) {
             let [own, new] = [self, present].map(|side| side.get(&setting.key));
             // A stated `within` also replaces the default bound.
-            let replaced =
-                self.0.iter().find(|own| setting.is_below(WITHIN) && own.is_below(&["heal", EXTEND_TO.name]));
+            let replaced = self.0.iter().find(|own| setting.is_below(WITHIN) && own.is_below(&["heal", "extend-to"]));
             let follows = may_follow(setting) && base.agrees_with(self, replaced.unwrap_or(setting));
             settings.extend(if follows { new } else { own }.cloned());
             if !follows && may_follow(setting) && !base.agrees_with(present, setting) {
@@ -234,7 +233,7 @@ impl Settings {
     /// Returns the bounds in `[expect]` that the origin states and this case lacks.
     pub(super) fn missing_bounds(&self, present: &Settings) -> Vec<&'static str> {
         let has = |side: &Settings, path: [&str; 2]| side.hash_below(&path).is_some();
-        let keys = BOUNDS.iter().map(|(key, _)| [key.section, key.name]);
+        let keys = BOUNDS.iter().map(|(key, _)| ["expect", *key]);
         keys.filter(|path| has(present, *path) && !has(self, *path)).map(|[_, name]| name).collect()
     }
 

@@ -12,7 +12,7 @@ use shaketable_sim::rng::Seed;
 use crate::registry::Bug;
 use crate::runtime::Driver;
 use crate::scenario::{Scenario, Strategy};
-use sections::{heal_args, host_limit_args, network_args, sections, since_start};
+use sections::{heal_times, host_limit_args, sections, since_start};
 
 /// The keys of faults whose values name nodes.
 pub(super) const TARGET_KEYS: [&str; 4] = ["node", "from", "to", "groups"];
@@ -39,9 +39,9 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
             .filter(|(name, _)| *name == "disk" || (*name == "clients" && drawn.runtime.driver() == Driver::Clients));
         sampled.for_each(|(name, args)| table(&mut text, name, args));
     }
-    table(&mut text, "network", &network_args(&drawn.plan.network));
+    table(&mut text, "network", &drawn.plan.network.to_args());
     table(&mut text, drawn.protocol.name, &drawn.config);
-    drawn.plan.heal.iter().for_each(|heal| table(&mut text, "heal", &heal_args(heal)));
+    drawn.plan.heal.iter().for_each(|heal| table(&mut text, "heal", &heal_times(heal)));
     for fault in &drawn.plan.faults {
         text += "\n[[fault]]\n";
         text += &fault_line(&drawn, fault.kind.name, &non_default_args(fault));

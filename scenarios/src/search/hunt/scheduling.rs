@@ -5,7 +5,6 @@
 //! - In the first round they alternate, so that even a small budget reaches each.
 //! - The order depends only on counts, so it is the same every time.
 
-use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::{Bound, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
@@ -86,12 +85,13 @@ impl Lane {
             Remark::decisive_gap("no-runs", "no run has ended", remedy).add_to(&mut coverage);
         }
         let is_generated = scenario.strategy != Strategy::File;
-        let bounds =
-            BOUNDS.iter().filter(|(key, _)| is_generated && scenario.plan.clients.mix.get(key.stored).is_some());
+        let bounds = scenario.plan.expect.bound_args();
         let sequence = scenario.freedom.states("expect.sequence").then_some("sequence");
         let mut reasons = Vec::from_iter(
             bounds
-                .map(|(key, _)| key.name)
+                .iter()
+                .map(|(key, _)| key)
+                .filter(|_| is_generated)
                 .chain(sequence)
                 .map(|key| format!("`{key}` in [expect], which applies only to the scenario's own faults")),
         );

@@ -210,9 +210,7 @@ pub(super) fn with_times(scenario: &Scenario, moved: &dyn Fn(Instant) -> Instant
             }
         }
         scenario.script.iter_mut().flatten().for_each(|line| line.at = moved(line.at));
-        if let Some(until) = scenario.plan.clients.until() {
-            scenario.plan.clients.set_until(moved(until));
-        }
+        scenario.plan.clients.until = scenario.plan.clients.until.map(moved);
     })
 }
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use shaketable_sim::history::Outcome;
-use shaketable_sim::plan::safeguards::{BOUND, BOUNDS};
+use shaketable_sim::plan::expect::{BOUND, BOUNDS};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::Instant;
 

@@ -3,9 +3,6 @@
 use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::param::{Args, Param, Shape, Value};
 use shaketable_sim::plan::guarantee::CONVERGENCE;
-use shaketable_sim::plan::guarantee::{CHECK_KEYS, CLIENT_KEYS, UNTIL};
-use shaketable_sim::plan::long_runs::LONG_RUNS;
-use shaketable_sim::plan::safeguards::{self, EXTEND_TO};
 use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, NetworkPlan, Plan};
 use shaketable_sim::rng::Delay;
 use shaketable_sim::run::Verdict;
@@ -148,7 +145,7 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             scenario.plan.clients.open = false;
             if scenario.protocol.hosted {
                 // The script contains the final reads, which come after `until`.
-                scenario.plan.clients.mix.remove(UNTIL);
+                scenario.plan.clients.until = None;
                 fix_extension(&mut scenario.plan, run.end, &run.verdict);
             } else if !keeps_generator {
                 reset_generator(scenario);
@@ -170,10 +167,7 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
 fn reset_generator(scenario: &mut Scenario) {
     let clients = &mut scenario.plan.clients;
     clients.pause = Args::defaults(CLIENTS).delay("pause");
-    let old = std::mem::replace(&mut clients.mix, Args::defaults(scenario.workload.params));
-    let is_common = |name: &str| CHECK_KEYS.iter().chain(&CLIENT_KEYS).any(|(_, stored)| *stored == name);
-    let kept = old.iter().filter(|(name, _)| is_common(name) || *name == LONG_RUNS || safeguards::is_stored(name));
-    kept.for_each(|(name, value)| clients.mix.set(name, value.clone()));
+    clients.mix = Args::defaults(scenario.workload.params);
 }
 
 /// States the time that a run was extended to as its duration, because a script cannot continue.
@@ -188,7 +182,7 @@ fn fix_extension(plan: &mut Plan, end: Instant, verdict: &Verdict) {
         plan.duration = length;
         plan.heal.iter_mut().for_each(|heal| heal.within = end.since(heal.at));
     }
-    plan.clients.mix.remove(EXTEND_TO.stored);
+    plan.set_extend_to(None);
 }
 
 /// Writes the node of every operation into the script: the last one it was sent to, so that the

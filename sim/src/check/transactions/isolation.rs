@@ -2,8 +2,7 @@
 
 use super::anomaly::{Anomaly, Scope, Shape};
 use super::level::Level;
-use crate::param::Value;
-use crate::plan::{ClientPlan, ISOLATION};
+use crate::plan::{CheckPlan, HistoryCheck};
 
 /// An isolation level. A [`Report`](super::Report) covers every [`Level`]; the others are decided
 /// one at a time.
@@ -62,8 +61,8 @@ impl Isolation {
     }
 
     /// Returns the level that a plan selects.
-    pub fn of(plan: &ClientPlan) -> Isolation {
-        let Some(Value::Choice(name)) = plan.mix.get(ISOLATION) else {
+    pub fn of(check: &CheckPlan) -> Isolation {
+        let HistoryCheck::Isolation(name) = check.history else {
             return Isolation::Level(Level::StrictSerializable);
         };
         Isolation::named(name).expect("`isolation` is one of the levels")

@@ -60,7 +60,7 @@ impl Hosted {
             quiet_until: Instant::ZERO,
             overtime_since: None,
             sites: sites::SiteCounts::default(),
-            storm: plan.storm_limit().map(storm::Storm::new),
+            storm: plan.limits.storm.map(storm::Storm::new),
         }
     }
 }

@@ -14,7 +14,7 @@ const LISTED: usize = 6;
 impl Core<'_> {
     /// Returns the time from which elections count, if their number is limited.
     fn stable_from(&self) -> Option<Instant> {
-        let heal = self.plan.heal.filter(|_| self.plan.leader_change_limit().is_some())?;
+        let heal = self.plan.heal.filter(|_| self.plan.check.leader_changes.is_some())?;
         Some(heal.at + Span::nanos(heal.within.as_nanos() / 2))
     }
 
@@ -29,7 +29,7 @@ impl Core<'_> {
     /// Fails a finished run that exceeds `leader-changes` in `[check]`. A run that has lost its
     /// quorum has a verdict already.
     pub(in crate::world) fn check_leader_stability(&mut self) {
-        let (Some(limit), Some(from)) = (self.plan.leader_change_limit(), self.stable_from()) else { return };
+        let (Some(limit), Some(from)) = (self.plan.check.leader_changes, self.stable_from()) else { return };
         let count = self.late_elections.len();
         let Some(healed) = self.healed.as_ref().filter(|_| count as u64 > limit) else { return };
         let describe = |(at, node): &(Instant, NodeId)| format!("{node} at {at}");

@@ -9,7 +9,6 @@ use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::history::Outcome;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::run::{Run, Violation};
 use shaketable_sim::time::{Instant, Span};
 
@@ -104,7 +103,7 @@ fn outlast_steps(mut plan: Plan) -> Option<CatchUp> {
         }
         total = total + step.min(longest);
     }
-    plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound + total));
+    plan.set_extend_to(Some(bound + total));
     Some(CatchUp { plan, stall: Stall::OfRecovery(stalled_until) })
 }
 

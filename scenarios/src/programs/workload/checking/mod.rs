@@ -49,7 +49,7 @@ impl Rules {
         });
         Rules {
             invariants: plan.check.invariants.clone(),
-            isolation: Isolation::of(&plan.clients),
+            isolation: Isolation::of(&plan.check),
             budget: Budget { states: plan.check.states, bytes: plan.check.bytes },
             quiet,
             permanent_fault: !plan.checks_beyond_assumptions() && plan.faults.iter().any(|fault| fault.permanent),

@@ -17,7 +17,7 @@ pub(in crate::programs) fn at(millis: u64) -> Instant {
 
 /// Returns the rules of a run that heals at 6 s, and has its final reads from 8 s on.
 pub(in crate::programs) fn rules() -> Rules {
-    let heal = Some(Heal { at: at(6_000), within: Span::secs(3) });
+    let heal = Some(Heal::new(at(6_000), Span::secs(3)));
     Rules::of(&Plan { heal, ..Plan::without_faults(2, Span::secs(10)) })
 }
 

@@ -1,0 +1,26 @@
+//! The settings of saved cases that are older than a key, and so lack it.
+
+use shaketable_sim::param::Raw;
+use shaketable_sim::plan::{LongRuns, Plan};
+
+/// The types of the faults that can exceed the default fault model without being permanent.
+const BEYOND_THE_DEFAULT_MODEL: [&str; 4] = ["wipe", "rot", "clock-jump", "clock-drift"];
+
+/// Gives the plan of a case the behaviour that it was saved with, for each key that it lacks.
+pub(crate) fn apply(case: &Raw, has_default_fault_model: bool, plan: &mut Plan) {
+    let lacks = |section: &str, key: &str| case.get(section).and_then(|table| table.get(key)).is_none();
+    if lacks("limits", "long-runs") && plan.may_reach_bounds(!lacks("clients", "script")) {
+        plan.limits.long_runs = LongRuns::Unbounded;
+    }
+    if lacks("clients", "node-assignment") && plan.clients.open {
+        plan.clients.round_robin = Some(false);
+    }
+    // Its faults may have been generated.
+    plan.restores_quorum |= lacks("heal", "restore-quorum");
+    // The default fault model excused no violation.
+    let may_exceed = plan.has_permanent_failure()
+        || plan.faults.iter().any(|fault| BEYOND_THE_DEFAULT_MODEL.contains(&fault.kind.name));
+    if lacks("check", "beyond-assumptions") && has_default_fault_model && may_exceed {
+        plan.check.beyond_assumptions = Some(true);
+    }
+}

@@ -1,0 +1,130 @@
+//! The end of the faults, and the time for recovery: `[heal]`.
+
+use super::{Plan, stated};
+use crate::faults::{PlannedFault, Start};
+use crate::param::{Args, DefaultValue, Param, Shape, Value};
+use crate::time::{Instant, Span};
+
+/// `[heal]`.
+pub static HEAL: &[Param] = &[
+    Param {
+        name: "at",
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "the time at which all faults end, except permanent ones; by default 60% of the duration",
+    },
+    Param {
+        name: "within",
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "the recovery bound: the longest time that a client or a lagging node may wait after the heal; by \
+             default 60s, or at least 3min for programs other than Maelstrom nodes",
+    },
+    Param {
+        name: "extend-to",
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "replaces the recovery bound; `within` is then only the time until the first check of a recovered cluster",
+    },
+    Param {
+        name: "restore-quorum",
+        shape: Shape::Flag,
+        default: DefaultValue::Absent,
+        doc: "whether the heal also ends permanent faults, beginning with the latest, until the healthy nodes are a \
+             quorum; by default it does so only for generated faults, in a file that states no permanent one",
+    },
+];
+
+/// The end of the faults. Create one with [`Heal::new`].
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Heal {
+    /// When all faults end, except permanent ones.
+    pub at: Instant,
+    /// How long the cluster then has to serve every client and to catch up.
+    pub within: Span,
+    /// How long after the heal a run waits for recovery, if that differs from `within`.
+    pub extend_to: Option<Span>,
+}
+
+impl Heal {
+    /// Creates a heal after which the cluster must recover `within` this time.
+    pub const fn new(at: Instant, within: Span) -> Heal {
+        Heal { at, within, extend_to: None }
+    }
+
+    /// Reads the values of [`HEAL`].
+    pub fn from_args(args: &Args) -> Heal {
+        Heal {
+            at: Instant::ZERO + args.span("at"),
+            within: args.span("within"),
+            extend_to: args.get("extend-to").map(|_| args.span("extend-to")),
+        }
+    }
+}
+
+impl Plan {
+    /// Returns the values of [`HEAL`], if the plan has a heal.
+    #[doc(hidden)]
+    pub fn heal_args(&self, is_hosted: bool) -> Option<Args> {
+        let Heal { at, within, extend_to } = self.heal?;
+        let bound = extend_to.and(self.recovery_bound(is_hosted));
+        // A stated `within` must not exceed the bound. It defaults to the rest of the run.
+        let omits_within = bound.is_some_and(|bound| bound < within) && at + within == Instant::ZERO + self.duration;
+        let quorum_matters = !self.restores_quorum || self.faults.iter().any(|fault| fault.permanent);
+        Some(stated([
+            ("at", Some(Value::Span(at.since(Instant::ZERO)))),
+            ("within", (!omits_within).then_some(Value::Span(within))),
+            ("restore-quorum", quorum_matters.then_some(Value::Flag(self.restores_quorum))),
+            ("extend-to", bound.map(Value::Span)),
+        ]))
+    }
+
+    /// Returns the time after the heal until which a run that has not recovered continues.
+    #[doc(hidden)]
+    pub fn extend_to(&self) -> Option<Span> {
+        let heal = self.heal?;
+        Some(heal.within.max(heal.extend_to?))
+    }
+
+    /// Sets or removes [`Heal::extend_to`], if the plan has a heal.
+    #[doc(hidden)]
+    pub fn set_extend_to(&mut self, bound: Option<Span>) {
+        self.heal.iter_mut().for_each(|heal| heal.extend_to = bound);
+    }
+
+    /// Returns the longest wait after the heal. A Rust protocol's default can be shorter than the
+    /// rest of the run, which `within` then holds.
+    #[doc(hidden)]
+    pub fn recovery_bound(&self, is_hosted: bool) -> Option<Span> {
+        let heal = self.heal?;
+        Some(if is_hosted { self.extend_to() } else { heal.extend_to }.unwrap_or(heal.within))
+    }
+
+    /// Returns whether a fault outlasts the heal. A distance does not count: it never ends.
+    #[doc(hidden)]
+    pub fn has_permanent_failure(&self) -> bool {
+        let is_distance = |fault: &PlannedFault| {
+            ["slow-link", "slow-disk"].contains(&fault.kind.name) && matches!(fault.start, Start::At(Instant::ZERO))
+        };
+        self.faults.iter().any(|fault| fault.permanent && !is_distance(fault))
+    }
+
+    /// Returns why a run cannot check that replicas converge, or `None` if it can.
+    #[doc(hidden)]
+    pub fn convergence_obstacle(&self) -> Option<String> {
+        let Some(heal) = self.heal else { return Some("the scenario has no [heal]".to_owned()) };
+        let Some(until) = self.clients.until else {
+            return Some("the clients never stop; set `until` in [clients]".to_owned());
+        };
+        if self.nodes < 2 {
+            return Some("there is only one node".to_owned());
+        }
+        // With a default bound, the run continues until the replicas agree.
+        if self.recovery_bound(false) != Some(heal.within) && until < Instant::ZERO + self.duration {
+            return None;
+        }
+        let needed: Span = until.since(Instant::ZERO) + heal.within;
+        (needed >= self.duration)
+            .then(|| format!("replicas get no quiet time; `duration` must exceed `until` plus `within` ({needed})"))
+    }
+}
