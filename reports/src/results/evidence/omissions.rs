@@ -4,6 +4,7 @@ use serde_json::{Map, Value, json};
 use shaketable_sim::protocol::internal::Remark;
 use shaketable_sim::run::{NeverStruck, Obstacle};
 use shaketable_sim::sort::CompactSort;
+use shaketable_sim::text::first_items;
 
 use super::{Evidence, Gap, UNINJECTED_FAULT};
 use crate::text::{counted, grouped, visible};
@@ -86,8 +87,7 @@ impl Evidence<'_> {
         let mut names = Vec::from_iter(self.0.evidence.exempt.by_name().into_iter().map(|(name, _)| name));
         names.compact_sort_by_key(|name| (name.trim_end_matches(|c: char| c.is_ascii_digit()), name.len()));
         let (runs, all) = (self.0.evidence.has_exemption, self.0.evidence.passed);
-        let mut list = visible(&names[..names.len().min(MAX_NAMES)].join(", "));
-        list.extend((names.len() > MAX_NAMES).then(|| format!(" and {} more", names.len() - MAX_NAMES)));
+        let list = visible(&first_items(&names, MAX_NAMES, ", "));
         let is_always = self.0.evidence.exempt.by_name().iter().all(|&(_, exempt)| exempt == runs);
         let which = if is_always { list } else { format!("some of {list}") };
         let share = if all > 1 { format!(" in {} of {}", grouped(runs), counted(all, "run")) } else { String::new() };

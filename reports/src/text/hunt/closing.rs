@@ -1,6 +1,7 @@
 //! The end of a hunt's short report: one table of what was tried, the gaps, and the result.
 
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::text::and_more;
 use shaketable_sim::time::Span;
 
 use super::finding::WIDTH;
@@ -170,9 +171,9 @@ fn remarks(hunted: &Hunted) -> Vec<Note> {
 
 /// Keeps the first notes, and counts the rest.
 fn first_of(mut notes: Vec<Note>, most: usize) -> Vec<Note> {
-    if let more @ 1.. = notes.len().saturating_sub(most) {
+    if let Some(more) = and_more("", notes.len(), most) {
         notes.truncate(most);
-        notes[most - 1].2 += &format!(" (and {more} more)");
+        notes[most - 1].2 += &format!(" ({more})");
     }
     notes
 }

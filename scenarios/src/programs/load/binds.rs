@@ -10,6 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use shaketable_containers::image::{self, BindSource, Cache, Image};
 use shaketable_guest::container::{Content, Layer, Mount, Source, Volume, checkout_mode};
 use shaketable_sim::param::Raw;
+use shaketable_sim::text::and_more;
 
 use super::Reader;
 use crate::output::terminal::tell_once;
@@ -55,7 +56,7 @@ impl Reader {
         let group = &self.program.groups[group];
         let files = BindSource::list(source, &|file| self.program.hides(&group.software.container, file))?;
         if let [first, others @ ..] = &files.unreadable[..] {
-            let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+            let others = and_more(" ", others.len(), 0).unwrap_or_default();
             warn(&format!(
                 "`{}` starts without {}{others}, which you may not read; if it needs those files, change their owner",
                 group.name,

@@ -8,6 +8,7 @@ use serde_json::Value;
 use shaketable_guest::OUTPUT;
 use shaketable_reports::visible;
 use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
+use shaketable_sim::text::first_bytes;
 
 use super::guidance;
 use crate::programs::machine::io::Action;
@@ -117,8 +118,7 @@ fn parse<T: for<'a> Deserialize<'a>>(line: &str) -> serde_json::Result<T> {
 /// not Unicode, returns the whole record.
 fn details(line: &str) -> Option<String> {
     let text = parse::<Value>(line).map_or_else(|_| line.to_owned(), |record| record[ASSERT]["details"].to_string());
-    let (start, rest) = text.split_at(text.floor_char_boundary(MAX_DETAILS));
-    (!matches!(start, "null" | "{}")).then(|| visible(start) + if rest.is_empty() { "" } else { "…" })
+    (!matches!(&*text, "null" | "{}")).then(|| visible(&first_bytes(&text, MAX_DETAILS)))
 }
 
 impl Assertion {
