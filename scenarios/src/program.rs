@@ -195,8 +195,7 @@ impl Program {
         let command = without_maelstrom_help(grouped_command(), &words);
         let matches = without_empty_variables(command).name(name).bin_name(name).try_get_matches_from(&words);
         let matches = matches.unwrap_or_else(|error| crate::cli::hints::improve(error, &words).exit());
-        let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-        cli.keep_released_formats(&matches);
+        let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         let supervised = || guard::supervise(restarts(&cli.command)?, cli.look.quiet);
         if let Some(code) = serve_if_probe(tables).or_else(supervised) {
             return code;

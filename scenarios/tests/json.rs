@@ -1,4 +1,4 @@
-//! Every command has `--format json`.
+//! Every command has `--format json`, or `--as json` if it exports.
 
 use serde_json::{Value, json};
 
@@ -21,7 +21,8 @@ fn every_command_offers_json() {
     commands.extend(subcommands(&regress).into_iter().map(|name| vec!["regress", name]));
     assert!(commands.len() >= 22, "{commands:?}");
     for words in commands {
-        let error = shaketable(&[&words[..], &["--format=none"]].concat()).stderr;
+        let option = if ["trace", "metrics"].contains(&words[0]) { "--as=none" } else { "--format=none" };
+        let error = shaketable(&[&words[..], &[option]].concat()).stderr;
         assert!(error.contains("possible values:") && error.contains("json"), "{words:?}: {error}");
     }
 }
@@ -31,8 +32,9 @@ fn commands_that_also_print_text_have_their_results_in_json() {
     let directory = folder("results");
     file(&directory, "s.toml", STALE);
     let run = |line: &str| -> Value {
-        let words: Vec<&str> = line.split(' ').chain(["--format=json"]).collect();
-        let output = command(&words).current_dir(&directory).output().expect("it runs");
+        let words: Vec<&str> = line.split(' ').collect();
+        let output =
+            command(&words).current_dir(&directory).env("SHAKETABLE_FORMAT", "json").output().expect("it runs");
         let stderr = String::from_utf8_lossy(&output.stderr);
         let result: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{line}: {stderr}"));
         assert_eq!(result["v"], 1, "{line}");
@@ -51,16 +53,12 @@ fn commands_that_also_print_text_have_their_results_in_json() {
     assert_eq!(added, json!({ "v": 1, "case": "kept/stale.toml", "added": true }));
     assert_eq!(run("regress refresh kept")["cases"][0]["update"], "none");
 
-    let metrics = run(&format!("metrics {case}"));
+    let metrics = run(&format!("metrics {case} --as=json"));
     let lengths = [&metrics["times"], &metrics["series"][0]["values"]].map(|list| list.as_array().map(Vec::len));
     assert!(lengths[0] > Some(1) && lengths[0] == lengths[1], "{lengths:?}");
     assert!(run("new app --program")["files"].as_array().is_some_and(|files| files.contains(&json!("server.py"))));
+    assert_eq!(run("run s.toml --explain-seed=7")["seed"], 7);
+    assert!(run("ci kept")["regressions"].is_object());
     assert!(run("explain crash")["text"].as_str().is_some_and(|text| text.starts_with("crash: ")));
     assert!(run("completions bash")["script"].as_str().is_some_and(|script| script.contains("complete ")));
-}
-
-#[test]
-fn the_variable_does_not_change_commands_that_released_scripts_read_as_text() {
-    let output = command(&["explain", "crash"]).env("SHAKETABLE_FORMAT", "json").output().expect("it runs");
-    assert!(output.stdout.starts_with(b"crash: "));
 }

@@ -98,7 +98,7 @@ fn where_two_runs_part_is_told() {
     let folder = folder("seeing-diff");
     let page = folder.join("both.html");
     let page = page.to_str().expect("text");
-    let output = shaketable(&["diff", STALE, "--seed", "1", "--right", "--page", page]);
+    let output = shaketable(&["diff", STALE, "--seed", "1", "--reference", "--page", page]);
     assert_eq!(output.code, Some(0), "{}", output.stderr);
     insta::assert_snapshot!(output.stdout);
     let page = std::fs::read_to_string(page).expect("a page");
@@ -160,7 +160,7 @@ fn a_failing_run_is_compared_with_the_nearest_that_passes() {
     for (path, more, why) in [
         ("scenarios/raft/calm.toml", &["--seed", "0"][..], "does not fail"),
         (STALE, &[], "pass `--seed N`"),
-        (STALE, &["--seed", "1", "--right"], "cannot be used with"),
+        (STALE, &["--seed", "1", "--reference"], "cannot be used with"),
     ] {
         let refused = nearest(path, more);
         assert_eq!(refused.code, Some(2), "{path}: {}", refused.stdout);

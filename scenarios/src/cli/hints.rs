@@ -5,7 +5,11 @@ use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
 use std::ffi::OsString;
 
 /// A command, an option that it lacks, and the tip. An empty name stands for any command.
-const TIPS: [(&str, &str, &str); 15] = [
+const TIPS: [(&str, &str, &str); 19] = [
+    ("trace", "--json", "use `--as json`"),
+    ("trace", "--format", "use `--as`"),
+    ("metrics", "--json", "use `--as json`"),
+    ("metrics", "--format", "use `--as`"),
     ("", "--json", "use `--format json`"),
     ("", "--protocol", "the scenario names the protocol: override it with `--set protocol=NAME`"),
     ("compare", "compare", "`run` compares several files, or the values of `--set KEY=A,B`"),

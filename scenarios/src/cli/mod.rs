@@ -52,23 +52,14 @@ pub(crate) enum Format {
     Json,
 }
 
-/// The format of a command that had only text in earlier releases. It ignores `SHAKETABLE_FORMAT`,
-/// because scripts that set that variable expect the text.
-#[derive(Args, Clone, Copy, Debug, Default)]
-pub(crate) struct OutputFormat {
-    /// Output format
-    #[arg(long, value_enum, default_value_t)]
-    format: Format,
-}
-
-impl OutputFormat {
+impl Format {
     pub(crate) fn is_json(self) -> bool {
-        self.format == Format::Json
+        self == Format::Json
     }
 
     /// Returns the text, or the object with the version of its format.
     pub(crate) fn select(self, text: &str, json: Value) -> String {
-        match (self.format, json) {
+        match (self, json) {
             (Format::Json, Value::Object(fields)) => {
                 let versioned: Value =
                     [("v".to_owned(), 1.into())].into_iter().chain(fields).collect::<Map<_, _>>().into();

@@ -61,8 +61,8 @@ pub(crate) struct CiArgs {
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
 
-    /// Output format
-    #[arg(long, value_enum, default_value_t = CiFormat::Human, env = "SHAKETABLE_CI_FORMAT")]
+    /// Output format; `SHAKETABLE_FORMAT=json` changes the default
+    #[arg(long, value_enum, default_value_t = default_format(), env = "SHAKETABLE_CI_FORMAT")]
     pub(crate) format: CiFormat,
 
     /// Write a JUnit XML report to this file, with a test case for each property of each scenario
@@ -139,6 +139,15 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
     let exit = if written { done.exit() } else { done.exit().or(Exit::Usage) };
     print(&printed(args.format, &done, &checklist, look, exit))?;
     Ok(exit)
+}
+
+/// `ci` has a variable of its own, because the other commands would reject `github`.
+fn default_format() -> CiFormat {
+    if env::var_os("SHAKETABLE_FORMAT").is_some_and(|format| format == "json") {
+        CiFormat::Json
+    } else {
+        CiFormat::Human
+    }
 }
 
 fn printed(format: CiFormat, done: &Ci, checklist: &Checklist, look: &Look, exit: Exit) -> String {

@@ -7,21 +7,21 @@ use clap_complete::Shell;
 use serde_json::json;
 use shaketable_reports::Exit;
 
-use crate::cli::OutputFormat;
+use crate::cli::Format;
 use crate::output::terminal::print;
 
 /// Prints a completion script for a shell.
 ///
 /// # Errors
 /// If it cannot be printed.
-pub(super) fn completions(shell: Shell, output: OutputFormat, mut command: Command) -> io::Result<Exit> {
+pub(super) fn completions(shell: Shell, format: Format, mut command: Command) -> io::Result<Exit> {
     let mut script = Vec::new();
     // Shells complete the name of the file, whatever command started the program.
     let program = std::env::current_exe().ok().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
     let program = program.unwrap_or_else(|| "shaketable".to_owned());
     clap_complete::generate(shell, &mut command, program, &mut script);
     let script = String::from_utf8_lossy(&script);
-    print(&output.select(&script, json!({ "shell": shell.to_string(), "script": script }))).map(|()| Exit::Pass)
+    print(&format.select(&script, json!({ "shell": shell.to_string(), "script": script }))).map(|()| Exit::Pass)
 }
 
 /// Writes a manual page for each command. Returns `false` after printing an error.

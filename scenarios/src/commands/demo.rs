@@ -16,7 +16,7 @@ use shaketable_sim::run::Verdict;
 use super::replay::{self, Replay};
 use super::{refuse, shrink};
 use crate::cases::case_format;
-use crate::cli::{Look, OutputFormat, Which};
+use crate::cli::{Format, Look, Which};
 use crate::execution::parallel::threads;
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
@@ -40,8 +40,9 @@ pub(crate) struct Demo {
     #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
     pub(crate) out: PathBuf,
 
-    #[command(flatten)]
-    pub(crate) output: OutputFormat,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
 }
 
 /// Scenarios that correct protocols survive, with the number of seeds to run of each.
@@ -69,14 +70,14 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
     }
     let stop = interrupt::handle();
     // JSON has only the replay of the planted bug.
-    let narrate = |text: &str| if args.output.is_json() { Ok(()) } else { print(text) };
+    let narrate = |text: &str| if args.format.is_json() { Ok(()) } else { print(text) };
     narrate("Correct protocols under node crashes, network partitions and message loss:\n\n")?;
     for (path, seeds) in SURVIVED {
         let (exit, line) = survives(Path::new(path), seeds, &args.out, stop, tables);
         if exit == Exit::Pass {
             narrate(&line)?
         } else {
-            print(&args.output.select(&line, json!({ "exit": exit.code(), "name": path })))?
+            print(&args.format.select(&line, json!({ "exit": exit.code(), "name": path })))?
         }
         if exit != Exit::Pass || stop.load(Ordering::Relaxed) {
             return Ok(if stop.load(Ordering::Relaxed) { Exit::Interrupted } else { exit });
@@ -97,7 +98,7 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
                 page: Some(page.clone()),
                 history: None,
                 break_at: None,
-                output: args.output,
+                format: args.format,
                 compose: Default::default(),
             };
             replay::replay(&args, look, tables)?;

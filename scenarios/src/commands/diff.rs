@@ -12,7 +12,7 @@ use shaketable_sim::time::{Instant as SimulatedTime, Span};
 
 use super::blame::failing;
 use crate::cli::number::number;
-use crate::cli::{Look, OutputFormat, Which};
+use crate::cli::{Format, Look, Which};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Runner};
 use crate::guard::interrupt;
@@ -45,7 +45,7 @@ pub(crate) struct Diff {
     pub(crate) other_seed: Option<u64>,
 
     /// Compare with the reference implementation: the same protocol without its planted bug
-    #[arg(long, alias = "right")]
+    #[arg(long)]
     pub(crate) reference: bool,
 
     /// Compare a failing run with the nearest passing run
@@ -64,8 +64,9 @@ pub(crate) struct Diff {
     #[arg(long, value_name = "FILE")]
     pub(crate) page: Option<PathBuf>,
 
-    #[command(flatten)]
-    pub(crate) output: OutputFormat,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
 
     #[command(flatten)]
     pub(crate) compose: ComposeOptions,
@@ -147,7 +148,7 @@ pub(super) fn diff(args: &Diff, look: &Look, tables: &Tables) -> io::Result<Exit
         "runs": runs,
         "notes": notes,
     });
-    print(&args.output.select(&text, json))?;
+    print(&args.format.select(&text, json))?;
     Ok(exit)
 }
 

@@ -5,7 +5,7 @@ use std::io;
 use serde_json::json;
 use shaketable_reports::Exit;
 
-use crate::cli::OutputFormat;
+use crate::cli::Format;
 use crate::output::terminal::{print, tell};
 use crate::scenario::describe;
 use crate::scenario::tables::Tables;
@@ -14,9 +14,9 @@ use crate::scenario::tables::Tables;
 ///
 /// # Errors
 /// If the explanation cannot be printed.
-pub(super) fn explain(name: &str, output: OutputFormat, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn explain(name: &str, format: Format, tables: &Tables) -> io::Result<Exit> {
     match describe::explain(name, tables) {
-        Ok(text) => print(&output.select(&text, json!({ "name": name, "text": text }))).map(|()| Exit::Pass),
+        Ok(text) => print(&format.select(&text, json!({ "name": name, "text": text }))).map(|()| Exit::Pass),
         Err(unknown) => {
             tell(&format!("error: {unknown}\n"));
             Ok(Exit::Usage)

@@ -35,7 +35,7 @@ pub(crate) struct MetricsArgs {
     pub(crate) which: Which,
 
     /// Output format
-    #[arg(long = "as", visible_alias = "format", value_enum, default_value_t, value_name = "FORMAT")]
+    #[arg(long = "as", value_enum, default_value_t, value_name = "FORMAT")]
     pub(crate) format: Exposition,
 
     /// Write to this file instead of stdout

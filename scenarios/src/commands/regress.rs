@@ -17,7 +17,7 @@ use crate::cases::case_format::render;
 use crate::cases::regress::{self, Accept, Added, Renewed, read_cases, replay_all};
 use crate::cli::Which;
 use crate::cli::number::{number, number_in};
-use crate::cli::{Format, Look, OutputFormat};
+use crate::cli::{Format, Look};
 use crate::execution::parallel::threads;
 use crate::execution::run_once::Subject;
 use crate::guard::interrupt;
@@ -63,8 +63,9 @@ pub(crate) enum Regress {
         #[command(flatten)]
         measurement: Measurement,
 
-        #[command(flatten)]
-        output: OutputFormat,
+        /// Output format
+        #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+        format: Format,
     },
     /// List regression cases
     List {
@@ -121,8 +122,9 @@ pub(crate) enum Regress {
         #[command(flatten)]
         measurement: Measurement,
 
-        #[command(flatten)]
-        output: OutputFormat,
+        /// Output format
+        #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+        format: Format,
     },
 }
 
@@ -203,21 +205,21 @@ pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Resul
         crate::execution::runner::Runner::limit_cores(jobs);
     }
     let done = match what {
-        Regress::Add { case, which, name, dir, measurement, output, .. } => {
+        Regress::Add { case, which, name, dir, measurement, format, .. } => {
             let added = read_case(case, which, tables, color)
                 .and_then(|case| regress::add(&case, dir, name.as_deref(), measurement.runs, tables));
-            return report_addition(added, name.as_deref(), *output);
+            return report_addition(added, name.as_deref(), *format);
         }
         Regress::List { paths, format } => read(paths).map(|cases| list(&cases, *format, look)),
         Regress::Run { paths, jobs, junit, format, .. } => {
             read(paths).map(|cases| replay(&cases, threads(*jobs), junit, *format, look))
         }
-        Regress::Refresh { paths, accept, scenario, test, measurement, output, .. } => {
+        Regress::Refresh { paths, accept, scenario, test, measurement, format, .. } => {
             let cases =
                 scenario.as_ref().map_or_else(|| read(paths), |origin| read_with_origin(paths, origin, tables, color));
             cases
                 .and_then(|cases| with_test(cases, test.as_deref()))
-                .map(|cases| refresh(&cases, *accept, measurement.runs, *output, tables))
+                .map(|cases| refresh(&cases, *accept, measurement.runs, *format, tables))
         }
     };
     done.unwrap_or_else(|trouble| Ok(refuse(&trouble)))
@@ -284,7 +286,7 @@ fn read_case(path: &Path, which: &Which, tables: &Tables, color: bool) -> Result
     Ok(case)
 }
 
-fn report_addition(added: Result<Added, String>, name: Option<&str>, output: OutputFormat) -> io::Result<Exit> {
+fn report_addition(added: Result<Added, String>, name: Option<&str>, format: Format) -> io::Result<Exit> {
     let (text, path, is_new) = match added {
         Ok(Added::New(path)) => (format!("added {}\n", path.display()), path, true),
         Ok(Added::Known(path)) => {
@@ -296,7 +298,7 @@ fn report_addition(added: Result<Added, String>, name: Option<&str>, output: Out
             return Ok(Exit::Usage);
         }
     };
-    print(&output.select(&text, json!({ "case": path.display().to_string(), "added": is_new })))?;
+    print(&format.select(&text, json!({ "case": path.display().to_string(), "added": is_new })))?;
     Ok(Exit::Pass)
 }
 
@@ -305,7 +307,7 @@ fn refresh(
     cases: &[Scenario],
     accept: Option<Accepted>,
     runs: Option<u64>,
-    output: OutputFormat,
+    format: Format,
     tables: &Tables,
 ) -> io::Result<Exit> {
     let accept = match accept {
@@ -347,10 +349,10 @@ fn refresh(
         }
         results.push(json!({ "name": path, "update": update, "result": judged.sentence() }));
         // Measuring a case can take minutes, so text is printed at once.
-        if !output.is_json() {
+        if !format.is_json() {
             print(&text)?;
         }
     }
-    print(&output.select("", json!({ "exit": exit.code(), "cases": results })))?;
+    print(&format.select("", json!({ "exit": exit.code(), "cases": results })))?;
     Ok(exit)
 }

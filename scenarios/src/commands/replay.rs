@@ -24,7 +24,7 @@ use super::shrink::OUT;
 use crate::cases::case_format::render;
 use crate::cases::replay::{Comparison, compare};
 use crate::cli::number::number_in;
-use crate::cli::{Look, OutputFormat, Which};
+use crate::cli::{Format, Look, Which};
 use crate::debug::breakpoint::break_at;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
@@ -93,8 +93,9 @@ pub(crate) struct Replay {
     #[arg(long, conflicts_with_all = ["trace", "page", "history", "format", "junit"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
     pub(crate) break_at: Option<u64>,
 
-    #[command(flatten)]
-    pub(crate) output: OutputFormat,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
 
     #[command(flatten)]
     pub(crate) junit: Junit,
@@ -152,8 +153,8 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let has_failed = matches!(run.verdict, Verdict::Violation(_));
     // A missing event has no cause to draw, so its report has the timeline instead.
     let has_cause = matches!(&run.verdict, Verdict::Violation(violation) if violation.check != SEQUENCE);
-    let told = has_cause && !to_stdout && !args.output.is_json();
-    let lists_suspects = has_failed && args.output.is_json() && scenario.protocol.hosted;
+    let told = has_cause && !to_stdout && !args.format.is_json();
+    let lists_suspects = has_failed && args.format.is_json() && scenario.protocol.hosted;
     let recorded = (args.page.is_some() || told || lists_suspects || run.coverage.events <= MAX_RECORDED_EVENTS)
         .then(|| unlimited(record_for_page(Runner::UNLIMITED, subject, Seed(seed), tables)));
     if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
@@ -216,7 +217,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         json
     };
     if to_stdout {
-        tell(&args.output.select(&report(stderr_style(look.color)), json()));
+        tell(&args.format.select(&report(stderr_style(look.color)), json()));
     } else if let Some(run) = recorded.as_ref().filter(|_| told && !args.full && !scenario.protocol.hosted)
         && let Some(text) = brief_replay(&result, &run.recording, columns(None), stdout_style(look.color))
     {
@@ -247,9 +248,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             _ => String::new(),
         };
         let text = format!("{heading}{}{gaps}{}", picture.unwrap_or_default(), report(style));
-        print(&args.output.select(&text, json()))?;
+        print(&args.format.select(&text, json()))?;
     }
-    if matches!(run.verdict, Verdict::AssumptionExceeded(_)) && !look.quiet && !args.output.is_json() {
+    if matches!(run.verdict, Verdict::AssumptionExceeded(_)) && !look.quiet && !args.format.is_json() {
         tell(&format!("help: {BEYOND_ASSUMPTIONS}\n"));
     }
     if let (Some(found), Verdict::Violation(violation)) = (&found, &run.verdict) {

@@ -113,14 +113,14 @@ fn an_unknown_mechanism_is_an_error() {
 }
 
 #[test]
-fn a_seed_is_explained_as_json_only_by_the_option() {
+fn a_seed_is_explained_as_json_with_its_text() {
     let path = file(&folder("minimal-json"), "minimal.toml", "protocol = \"raft\"\n");
     let args = ["run", &path, "--strategy=auto", "--explain-seed=7"];
     let json: Json = serde_json::from_str(&shaketable(&[&args[..], &["--format=json"]].concat()).stdout).expect("JSON");
     assert_eq!((json["v"].as_u64(), json["seed"].as_u64()), (Some(1), Some(7)));
     assert!(json["scenarios"][0]["configuration"]["nodes"].is_u64(), "{json}");
-    let text = crate::common::command(&args).env("SHAKETABLE_FORMAT", "json").output().expect("it runs").stdout;
-    assert_eq!(json["scenarios"][0]["text"], *String::from_utf8_lossy(&text));
+    let text = shaketable(&args).stdout;
+    assert_eq!(json["scenarios"][0]["text"], text);
 }
 
 #[cfg(target_os = "linux")]

@@ -54,7 +54,7 @@ get("/order?again")
 "#;
 
 fn requests(project: &Project, options: &[&str]) -> Vec<String> {
-    let listing = project.expect(&[&["trace", "t.jsonl", "--requests", "--format=json"], options].concat(), 0);
+    let listing = project.expect(&[&["trace", "t.jsonl", "--requests", "--as=json"], options].concat(), 0);
     let line =
         |it: Value| format!("{} {} {} {}", it["server"], it["request"]["text"], it["response"]["text"], it["outcome"]);
     listing.lines().map(|text| line(text.parse().expect("JSON")).replace('"', "")).collect()
@@ -88,7 +88,7 @@ fn the_requests_of_a_failed_test_are_decoded_and_explained() {
     let unknown = project.expect(&["trace", "t.jsonl", "--connection=web:7002"], 2);
     assert!(unknown.contains("did you mean `web:700"), "{unknown}");
     for format in ["text", "json", "perfetto", "mermaid"] {
-        let text = project.expect(&["trace", "t.jsonl", "--full", "--from=0s", "--format", format], 0);
+        let text = project.expect(&["trace", "t.jsonl", "--full", "--from=0s", "--as", format], 0);
         assert!(text.contains("GET /order?token=***") && !text.contains("hush"), "{format}: {text}");
     }
 }

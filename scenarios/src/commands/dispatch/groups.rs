@@ -96,12 +96,6 @@ mod tests {
     fn hidden_commands_and_alternative_spellings_are_accepted() {
         let parse = |line: &str| format!("{:?}", Cli::try_parse_from(line.split(' ')).expect(line));
         assert!(parse("shaketable bugs").contains("Bugs"));
-        for (alternative, usual) in [
-            ("shaketable trace x --format dot", "shaketable trace x --as dot"),
-            ("shaketable metrics x --format prometheus", "shaketable metrics x --as prometheus"),
-            ("shaketable shrink x -o y", "shaketable shrink x --to y"),
-        ] {
-            assert_eq!(parse(alternative), parse(usual));
-        }
+        assert_eq!(parse("shaketable shrink x -o y"), parse("shaketable shrink x --to y"));
     }
 }

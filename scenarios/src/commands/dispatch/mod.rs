@@ -2,15 +2,14 @@
 
 use std::io;
 
-use clap::parser::ValueSource;
-use clap::{ArgMatches, CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use shaketable_reports::Exit;
 
 use super::{
     blame, bugs, check, ci, completions, diff, explain, hunt, list, merge, metrics, new, regress, replay, run, schema,
     shrink, trace,
 };
-use crate::cli::{Format, Look, OutputFormat};
+use crate::cli::{Format, Look};
 use crate::guard::Restarts;
 use crate::output::own_files;
 use crate::output::terminal::tell;
@@ -66,18 +65,6 @@ impl Cli {
         let is_ci = std::env::var("CI").is_ok_and(|value| !["", "0", "false"].contains(&&*value.to_lowercase()));
         let wants_them = self.payloads || matches!(&self.command, Command::Inspect(args) if args.writes_payloads());
         self.no_payloads || (is_ci && !wants_them)
-    }
-
-    /// `--explain-seed` printed only TOML in earlier releases, so scripts that set
-    /// `SHAKETABLE_FORMAT` expect that.
-    pub(crate) fn keep_released_formats(&mut self, matches: &ArgMatches) {
-        let source = matches.subcommand_matches("run").and_then(|run| run.value_source("format"));
-        if let Command::Run(args) = &mut self.command
-            && args.explain_seed.is_some()
-            && source == Some(ValueSource::EnvVariable)
-        {
-            args.format = Format::Human;
-        }
     }
 }
 
@@ -181,8 +168,9 @@ pub(crate) enum Command {
         /// Name to explain, such as `crash`, `raft/forgets-vote` or `nothing tested`
         #[arg(required = true)]
         name: Vec<String>,
-        #[command(flatten)]
-        output: OutputFormat,
+        /// Output format
+        #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+        format: Format,
     },
     /// Print the JSON Schema of scenario files
     Schema {
@@ -197,8 +185,9 @@ pub(crate) enum Command {
     Completions {
         /// Shell to generate the script for
         shell: clap_complete::Shell,
-        #[command(flatten)]
-        output: OutputFormat,
+        /// Output format
+        #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+        format: Format,
         /// Also write the manual pages into this directory, for packaging
         #[cfg(feature = "protocols")]
         #[arg(long, hide = true, value_name = "DIR")]
@@ -273,7 +262,7 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         Command::Shrink(args) => shrink::shrink(args, &cli.look, &tables),
         Command::Blame(args) => blame::blame(args, &cli.look, &tables),
         Command::List(args) => list::list(args, &cli.look, &tables),
-        Command::Explain { name, output } => explain::explain(&name.join(" "), *output, &tables),
+        Command::Explain { name, format } => explain::explain(&name.join(" "), *format, &tables),
         Command::Schema { program, .. } => schema::schema(&tables, *program),
         #[cfg(feature = "protocols")]
         Command::Completions { man_pages: Some(directory), .. }
@@ -281,7 +270,7 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         {
             Ok(Exit::Usage)
         }
-        Command::Completions { shell, output, .. } => completions::completions(*shell, *output, Cli::command()),
+        Command::Completions { shell, format, .. } => completions::completions(*shell, *format, Cli::command()),
     };
     done.unwrap_or_else(|error: io::Error| {
         tell(&format!("error: cannot write: {error}\n"));

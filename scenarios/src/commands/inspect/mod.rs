@@ -18,7 +18,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
 use crate::cli::number::number;
-use crate::cli::{Look, OutputFormat, Which};
+use crate::cli::{Format, Look, Which};
 use crate::input::selection::ComposeOptions;
 use crate::output::destination::is_stdout;
 use crate::output::terminal::{print, stderr_style, tell};
@@ -88,8 +88,9 @@ pub(crate) struct Inspect {
     #[arg(last = true, requires = "tool", value_name = "ARGUMENTS")]
     pub(crate) arguments: Vec<String>,
 
-    #[command(flatten)]
-    pub(crate) output: OutputFormat,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
 
     #[command(flatten)]
     pub(crate) compose: ComposeOptions,
@@ -151,7 +152,7 @@ fn validate(args: &Inspect, scenario: &Scenario) -> Result<(), String> {
         return Err(format!("{} exists, and is not an empty directory", used.display()));
     }
     let uses_stdout = args.gdb.is_some() || [&args.syscalls, &args.pcap].into_iter().flatten().any(|to| is_stdout(to));
-    if uses_stdout && args.output.is_json() {
+    if uses_stdout && args.format.is_json() {
         return Err("`--format json` needs stdout, so it excludes `--gdb` and the file `-`".to_owned());
     }
     Ok(())
@@ -159,7 +160,7 @@ fn validate(args: &Inspect, scenario: &Scenario) -> Result<(), String> {
 
 /// Prints a result in the chosen format.
 fn report(args: &Inspect, text: &str, json: Value) -> Result<(), String> {
-    print(&args.output.select(text, json)).map_err(|error| format!("cannot write: {error}"))
+    print(&args.format.select(text, json)).map_err(|error| format!("cannot write: {error}"))
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> String {

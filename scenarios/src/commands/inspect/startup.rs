@@ -47,7 +47,7 @@ pub(super) fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool)
         let line = redaction.masked(line);
         let stamp = format!("{:3}.{:03}", time.as_nanos() / 1_000_000_000, time.as_nanos() / 1_000_000 % 1000);
         let _ = writeln!(logs.entry(node.to_owned()).or_default(), "{stamp} {line}");
-        if !quiet && !args.output.is_json() && written.is_ok() {
+        if !quiet && !args.format.is_json() && written.is_ok() {
             written = writeln!(stdout(), "{stamp} {node} | {line}");
         }
     };

@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::json;
 use shaketable_reports::{Exit, command};
 
-use crate::cli::OutputFormat;
+use crate::cli::Format;
 use crate::output::destination::create_folder;
 use crate::output::terminal::{print, tell};
 
@@ -27,8 +27,9 @@ pub(crate) struct New {
     #[arg(long, conflicts_with = "source")]
     pub(crate) program: bool,
 
-    #[command(flatten)]
-    pub(crate) output: OutputFormat,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
 }
 
 mod source;
@@ -75,7 +76,7 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
     let report = |text: String, files: &[(&str, &str)]| {
         let files: Vec<&str> = files.iter().map(|(file, _)| *file).collect();
         let json = json!({ "directory": args.path.display().to_string(), "files": files });
-        print(&args.output.select(&text, json)).map(|()| Exit::Pass)
+        print(&args.format.select(&text, json)).map(|()| Exit::Pass)
     };
     if args.program {
         for (file, text) in PROGRAM_FILES {

@@ -37,7 +37,7 @@ pub(crate) struct Trace {
     pub(crate) which: Which,
 
     /// Output format
-    #[arg(long = "as", visible_alias = "format", value_enum, default_value_t, value_name = "FORMAT")]
+    #[arg(long = "as", value_enum, default_value_t, value_name = "FORMAT")]
     pub(crate) format: Shape,
 
     /// Write to this file instead of stdout

@@ -65,7 +65,7 @@ fn read_input() -> Vec<u8> {
 impl Request {
     pub(super) fn new(args: &Inspect, is_quiet: bool) -> Option<Request> {
         let (machine, words) = (args.exec.clone()?, args.arguments.clone());
-        Some(Request { machine, words, is_captured: args.output.is_json(), is_quiet })
+        Some(Request { machine, words, is_captured: args.format.is_json(), is_quiet })
     }
 
     pub(super) fn run(&self, branch: Branch) -> Result<Finished, String> {
