@@ -47,7 +47,8 @@ fn found(name: &str, nodes: usize) -> String {
     match elections(nodes, config().with_rules(rules), 1, 0).outcome {
         Outcome::Violated { breach, steps } => {
             let steps: String = steps.iter().map(|step| format!("{step}\n")).collect();
-            format!("{steps}{}: {}", breach.property, breach.story)
+            let subject = breach.subject.map(|subject| format!("\nsubject: {subject}")).unwrap_or_default();
+            format!("{steps}{}: {}{subject}", breach.property, breach.story)
         }
         other => panic!("{name}: {other:?}"),
     }

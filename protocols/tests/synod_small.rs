@@ -54,7 +54,8 @@ fn found(name: &str, small: Small) -> String {
     match explore_small(&small, Some(bug(name))).outcome {
         Outcome::Violated { breach, steps } => {
             let steps: String = steps.iter().map(|step| format!("{step}\n")).collect();
-            format!("{steps}{}: {}", breach.property, breach.story)
+            let subject = breach.subject.map(|subject| format!("\nsubject: {subject}")).unwrap_or_default();
+            format!("{steps}{}: {}{subject}", breach.property, breach.story)
         }
         other => panic!("{name}: {other:?}"),
     }

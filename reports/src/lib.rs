@@ -41,7 +41,7 @@ mod results;
 #[cfg(test)]
 #[path = "../../sim/tests/scale.rs"]
 mod scale;
-mod stored;
+pub mod stored;
 mod text;
 pub mod traffic;
 

@@ -54,6 +54,7 @@ fn found(signature: &str, side: Side, story: &str) -> Found {
         at: Instant::nanos(12_345_678_900),
         events: 20_412,
         story: vec![story.to_owned()],
+        subject: None,
         faults: vec!["crash = { node = \"n2\", at = \"12.2s\" }".to_owned()],
         page: None,
         reproduce: "shaketable replay shaketable-out/crashes-17.toml".to_owned(),

@@ -77,6 +77,7 @@ fn found(signature: &str, side: Side, seeds: u64) -> Found {
                 "n4 became leader of term 7 at 12.3456789s, with votes of n2, n4 and n5.".to_owned(),
                 "So n2 voted twice in term 7: it crashed at 12.2s and forgot its first vote.".to_owned(),
             ],
+            subject: None,
             faults: vec![
                 "crash n2, since 12.2s, for 100ms".to_owned(),
                 "cut n1 → n4, since 11s, until the heal".to_owned(),

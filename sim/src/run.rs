@@ -12,6 +12,7 @@ use crate::outcome::Diagnosis;
 use crate::rng::Seed;
 use crate::spec::Spec;
 use crate::time::Instant;
+use crate::view::Subject;
 
 pub use crate::coverage::{Coverage, FaultCounts, NeverStruck, Obstacle};
 
@@ -181,13 +182,16 @@ pub struct Violation {
     /// known: the other election in the term.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub against: Vec<ConflictingEvent>,
+    /// The disputed data, or the node that makes no progress.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subject: Option<Subject>,
 }
 
 impl Violation {
     /// Creates a violation that was found at this time, with nothing but an explanation.
     pub fn new(check: &'static str, property: impl Into<String>, at: Instant, story: Vec<String>) -> Violation {
         let property = property.into();
-        Violation { check, property, at, story, about: Vec::new(), came: None, against: Vec::new() }
+        Violation { check, property, at, story, about: Vec::new(), came: None, against: Vec::new(), subject: None }
     }
 
     /// Returns the name under which violations are counted and told apart:

@@ -389,6 +389,7 @@ impl<N: Spoken> Cluster<N> {
     fn judge(&mut self, kept: Result<(), Box<InvariantViolation>>) {
         if let Err(breach) = kept {
             self.told.push(format!("BROKEN {}: {}", breach.property, breach.story));
+            self.told.extend(breach.subject.iter().map(|subject| format!("subject: {subject}")));
             self.told.extend(breach.against.iter().map(|earlier| self.events.describe(earlier)));
             self.broken = Some(format!("invariant/{}", breach.property));
         }

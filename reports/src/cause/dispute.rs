@@ -50,7 +50,7 @@ impl<'a> Dispute<'a> {
         if failure.data.edits.is_empty() || failure.violation.signature.starts_with("liveness/") {
             return None;
         }
-        let subject = Subject::in_story(&failure.violation.story);
+        let subject = &failure.violation.subject;
         let named = subject.iter().flat_map(|subject| named_columns(failure, subject)).collect();
         let candidates: [&dyn Fn() -> Vec<Column>; 2] = [&|| of_operations(failure), &|| of_events(failure)];
         let mut all = std::iter::once(named).chain(candidates.iter().map(|columns| columns()));

@@ -81,7 +81,7 @@ fn sender(failure: &Failure<'_>, message: Place) -> Option<Place> {
         return None;
     }
     let sent = failure.sender(message)?;
-    // An older trace tells only which event began the sync.
+    // Without the details of the sync, only the event that began it is known.
     let began_sync = || recording.event(sent).cause.filter(|_| failure.kind(sent) == "synced");
     let decided = releaser(failure, sent, message).or_else(began_sync).unwrap_or(sent);
     (recording.lane(recording.event(decided).lane).kind == LaneKind::Node).then_some(decided)

@@ -51,8 +51,8 @@ impl Stall {
         if !signature.starts_with("liveness/") || failure.data.edits.is_empty() {
             return None;
         }
-        let node = match Subject::in_story(&failure.violation.story) {
-            Some(Subject::Node(name)) => recording.lanes.iter().position(|lane| lane.name == name),
+        let node = match &failure.violation.subject {
+            Some(Subject::Node(name)) => recording.lanes.iter().position(|lane| lane.name == *name),
             _ => None,
         };
         let node = node.map(|index| LaneAt(index as u32));

@@ -90,8 +90,17 @@ mod tests {
     fn found(story: &[&str], faults: &[&str]) -> Found {
         let lines = |lines: &[&str]| lines.iter().map(|line| (*line).to_owned()).collect();
         let (story, faults, at) = (lines(story), lines(faults), Instant::ZERO + Span::secs(2));
-        let example =
-            Example { seed: 0, digest: 0, at, events: 9, story, faults, reproduce: String::new(), page: None };
+        let example = Example {
+            seed: 0,
+            digest: 0,
+            at,
+            events: 9,
+            story,
+            subject: None,
+            faults,
+            reproduce: String::new(),
+            page: None,
+        };
         Found { signature: "linearizability/get".to_owned(), side: Side::Own, seeds: 1, example }
     }
 

@@ -44,6 +44,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 use shaketable_sim::protocol::internal::Availability;
 use shaketable_sim::time::Instant;
+use shaketable_sim::view::Subject;
 
 use crate::traffic::Traffic;
 use data::ClusterData;
@@ -280,6 +281,8 @@ pub struct Violation {
     pub against: Vec<Place>,
     /// Explanation, one sentence a line.
     pub story: Vec<String>,
+    /// The disputed data, or the node that makes no progress.
+    pub subject: Option<Subject>,
 }
 
 impl Recording {

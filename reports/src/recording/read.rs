@@ -18,6 +18,7 @@ use super::window::Window;
 use super::{About, Event, Lane, LaneAt, LaneKind, Name, Outcome, Place, Recording, Violation};
 use crate::collect::CollectSorted;
 use crate::program::command;
+use crate::stored;
 use crate::traffic::{Moment, Tap};
 
 /// The version of the trace format that this module reads.
@@ -110,7 +111,7 @@ impl Reader {
             return Err(unreadable("a line after the footer", "the footer is the last line of a trace"));
         }
         if line.get("verdict").is_some() {
-            self.footer(&json::parse(text));
+            self.footer(&stored::trace::upgrade_footer(json::parse(text)));
             return Ok(());
         }
         match (line.number("t"), line.number("id")) {
@@ -272,6 +273,7 @@ impl Reader {
                 event: None,
                 against: against.iter().copied().collect(),
                 story: story.filter_map(Value::as_str).map(str::to_owned).collect(),
+                subject: of.get("subject").and_then(|subject| serde_json::from_value(subject.clone()).ok()),
             }
         });
         let list = |path: &str| line.pointer(path).and_then(Value::as_array).into_iter().flatten();

@@ -61,6 +61,7 @@
 //! - `seeds`: number of seeds that hit it
 //! - of the run with the fewest events: `seed`, `digest`, `at`, `events`, `story`, `faults`,
 //!   `reproduce`, and `page`, a file that shows the run, or null
+//! - `subject`, if the violation names its disputed data: `{"index": 2}`
 //!
 //! Times are in nanoseconds. Digests are strings of 16 hexadecimal digits, because many programs
 //! read JSON numbers as floats. The order of keys is always the same.
@@ -161,7 +162,7 @@ fn notice(notice: &Notice) -> Value {
 
 fn violation(found: &Found) -> Value {
     let example = &found.example;
-    value!({
+    let mut json = value!({
         "signature": found.signature,
         "right-protocol": found.side == Side::Reference,
         "seeds": found.seeds,
@@ -173,7 +174,9 @@ fn violation(found: &Found) -> Value {
         "faults": example.faults,
         "reproduce": example.reproduce,
         "page": example.page,
-    })
+    });
+    example.subject.iter().for_each(|subject| json["subject"] = value!(subject));
+    json
 }
 
 fn wavering(wavering: &Nondeterminism) -> Value {

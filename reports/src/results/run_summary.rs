@@ -76,7 +76,7 @@ fn timeline(recording: &Recording) -> Vec<Entry> {
 }
 
 impl RunSummary {
-    /// Summarizes a run. A long one may have no recording, and an older trace no availability.
+    /// Summarizes a run. A long one may have no recording.
     pub fn new(recording: Option<&Recording>, availability: Option<Availability>) -> RunSummary {
         let Some(recording) = recording else { return RunSummary { availability, ..RunSummary::default() } };
         let mut owners: Map<LaneAt, u64> = Map::new();

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use shaketable_sim::protocol::internal::Abort;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::view::Subject;
 pub use shaketable_verdicts::result::Outcome;
 use shaketable_verdicts::result::combine;
 
@@ -145,6 +146,8 @@ pub struct Example {
     pub events: u64,
     /// Explanation of the violation, one sentence a line.
     pub story: Vec<String>,
+    /// The disputed data, or the node that makes no progress.
+    pub subject: Option<Subject>,
     /// Faults that were active at that time, or else the last faults before it, one a line.
     pub faults: Vec<String>,
     /// Command that reproduces the run.

@@ -7,13 +7,11 @@ use serde::{Deserialize, Serialize};
 use shaketable_sim::run::Coverage;
 
 use super::checks::{Check, CheckResult};
+use crate::stored::triage::lacks_cause;
 
 /// Begins the comment in which a report lists its failures. The version and a JSON array follow.
 const INDEX: &str = "<!-- shaketable-failures ";
 const INDEX_VERSION: &str = "1";
-
-/// The signature of a program's crash.
-const CRASH: &str = "invariant/no-unplanned-exit";
 
 /// The failures, properties and binaries of a sweep or a hunt.
 #[derive(Default)]
@@ -131,9 +129,7 @@ impl FailureId {
     fn matches(&self, other: &FailureId) -> bool {
         // A scenario has a longer path if the command ran in a parent directory.
         let [one, two] = [self, other].map(|key| Path::new(key.system.trim_start_matches("./")));
-        // Earlier releases recorded a cause only for crashes.
-        let lacks_cause = self.cause.is_empty() && self.signature != CRASH;
-        let has_same_cause = lacks_cause || self.cause == other.cause;
+        let has_same_cause = lacks_cause(self) || self.cause == other.cause;
         self.signature == other.signature && has_same_cause && (one.ends_with(two) || two.ends_with(one))
     }
 
@@ -207,6 +203,7 @@ impl Triage {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::stored::triage::CRASH;
 
     fn key(system: &str, cause: &str) -> FailureId {
         FailureId { system: system.into(), signature: "log/x".into(), cause: cause.into() }

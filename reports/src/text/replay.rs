@@ -2,7 +2,6 @@
 
 use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
-use shaketable_sim::view::Subject;
 
 use super::cause::key_events;
 use super::lanes::{Bar, Lanes, lanes};
@@ -60,9 +59,7 @@ pub fn brief_replay(replayed: &Replayed, recording: &Recording, columns: usize, 
     }
     let title = explanation.figure.iter().map(|figure| &figure.title).find(|title| !title.is_empty());
     title.iter().for_each(|title| head.line("disputed", &visible(title)));
-    let is_repeated =
-        |line: &String| explanation.figure.is_some() && Subject::in_story(std::slice::from_ref(line)).is_some();
-    head.lines("details", &Vec::from_iter(details.iter().filter(|line| !is_repeated(line)).cloned()));
+    head.lines("details", details);
     let figure = explanation.figure.as_ref().map(|figure| super::figure::figure(figure, columns, style) + "\n");
     let (head, summary) = (head.text(), RunSummary::new(Some(recording), recording.availability.clone()));
     let mut more = style.paint(Tint::Faint, "`--full` shows all steps, the faults, and the state of each node");

@@ -1,6 +1,7 @@
 //! Converts the shards of sweeps. An old one is recognized by the form of its coverage.
 
 use serde_json::{Value, json};
+use shaketable_reports::stored::violation::upgrade_violation;
 use shaketable_sim::run::Coverage;
 
 use super::{coverage, notice};
@@ -31,6 +32,9 @@ fn upgrade_part(mut part: Value) -> Option<Value> {
         terms.insert("requirements".to_owned(), json!({ "fault": old["fault"] == true, "every-fault": every_fault }));
     }
     let counts = &mut part["counts"];
+    for group in counts["violations"].as_array_mut().into_iter().flatten() {
+        upgrade_violation(group.get_mut("cheapest")?);
+    }
     if must_strike && old.is_null() && coverage.evidence.passed == 0 {
         estimate_evidence(counts, &mut coverage);
     }

@@ -107,7 +107,8 @@ impl Part {
         let Miss { seed, digest, events, .. } = worst?;
         let story = missed.iter().map(|(bound, sample)| describe(bound, *sample)).collect();
         let again = Reproduction::Command(from_seed(self.terms.name.as_ref(), self.terms.strategy, Side::Own, seed));
-        let cheapest = ViolatingRun { seed, digest, at: Instant::ZERO, events, story, faults: Vec::new(), again };
+        let cheapest =
+            ViolatingRun { seed, digest, at: Instant::ZERO, events, story, subject: None, faults: Vec::new(), again };
         Some(ViolationGroup {
             signature: SHARE.to_owned(),
             side: Side::Own,

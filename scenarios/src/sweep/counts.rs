@@ -15,6 +15,7 @@ use shaketable_sim::digest::digest_of;
 use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::view;
 use shaketable_sim::world::RUNAWAY;
 use shaketable_verdicts::result::{self, CaseReplay, Facts};
 
@@ -165,6 +166,8 @@ pub(crate) struct ViolatingRun {
     pub(crate) events: u64,
     /// What happened, one sentence a line.
     pub(crate) story: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) subject: Option<view::Subject>,
     /// The faults that were active at that time, or if none was, the last ones before.
     pub(crate) faults: Vec<String>,
     /// How to reproduce the run.
@@ -413,7 +416,7 @@ impl Part {
 }
 
 fn found(met: ViolationGroup, terms: &Terms, cases: &mut Cases) -> Found {
-    let ViolatingRun { seed, digest, at, events, story, faults, again } = met.cheapest;
+    let ViolatingRun { seed, digest, at, events, story, subject, faults, again } = met.cheapest;
     let reproduce = match again {
         Reproduction::Command(command) => command,
         Reproduction::Case(text) => {
@@ -421,6 +424,6 @@ fn found(met: ViolationGroup, terms: &Terms, cases: &mut Cases) -> Found {
         }
     };
     cases.remember((&terms.name, terms.strategy), met.side, &met.signature);
-    let example = Example { seed, digest, at, events, story, faults, reproduce, page: None };
+    let example = Example { seed, digest, at, events, story, subject, faults, reproduce, page: None };
     Found { signature: met.signature, side: met.side, seeds: met.seeds, example }
 }

@@ -222,6 +222,7 @@ impl<'a> Tally<'a> {
             at: violation.at,
             events,
             story: violation.story.clone(),
+            subject: violation.subject.clone(),
             faults: faults_to_show(self.scenario, violation, run),
             // The expected violation needs no file: the scenario and seed reproduce it as long as
             // the scenario works as intended. A case has no sequence.

@@ -8,7 +8,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 use shaketable_reports::page::{MAX_DETAILS, Property, Shown, page};
 use shaketable_reports::recording::{Reader, Recording, Unreadable};
-use shaketable_reports::{Check, CheckResult, Side, Stage, Verdicts, command};
+use shaketable_reports::{Check, CheckResult, Side, Stage, Verdicts, command, stored};
 use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
@@ -306,14 +306,14 @@ fn bug_doc(recording: &Recording, tables: &Tables) -> Option<String> {
     Some(protocol.bugs.iter().find(|known| known.name == bug)?.doc.to_owned())
 }
 
-/// Returns the properties of a run, each with its result. Older traces have no `checks`.
+/// Returns the properties of a run, each with its result.
 fn properties(recording: &Recording, checks: Option<Vec<Check>>, tables: &Tables) -> Vec<Property> {
     let name = recording.about.protocol.split('/').next().unwrap_or_default();
     let protocol = tables.protocols.iter().find(|protocol| protocol.name == name);
     let invariants = protocol.map_or(&[][..], |protocol| &protocol.properties);
     let mut checks = checks.unwrap_or_else(|| {
         let after_heal = protocol.map_or(&[][..], |protocol| protocol.after_heal);
-        checks_of_old_trace(&recording.about.unchecked, invariants.iter().map(|known| known.name), after_heal)
+        stored::trace::implied_checks(&recording.about.unchecked, invariants.iter().map(|known| known.name), after_heal)
     });
     let (verdict, violation) = (recording.outcome.as_ref().map(|outcome| &*outcome.verdict), recording.violation());
     // The operations of a custom workload decide which check its history gets.
@@ -366,30 +366,4 @@ fn reported_properties(footer: &Value, recording: &Recording) -> Vec<Property> {
     properties
         .compact_sort_by_key(|property| recording.violation().is_none_or(|found| found.signature != property.name));
     properties
-}
-
-/// Reconstructs the checks from a header that only lists the unchecked properties.
-fn checks_of_old_trace<'a>(
-    unchecked: &[String],
-    invariants: impl Iterator<Item = &'a str>,
-    after_heal: &[&str],
-) -> Vec<Check> {
-    let lists = |name: &str| unchecked.iter().any(|listed| listed == name);
-    let check = |name: String, stage, listed: bool| {
-        let skipped = listed || (stage == Stage::Heal && lists("liveness"));
-        Check { name, stage, skipped: skipped.then(|| "the scenario does not check it".to_owned()) }
-    };
-    let invariant = |name: &str| {
-        check(
-            format!("invariant/{name}"),
-            if after_heal.contains(&name) { Stage::Heal } else { Stage::Event },
-            lists(name),
-        )
-    };
-    let others = [
-        check("linearizability".to_owned(), Stage::History, lists("linearizability") || lists("isolation")),
-        check("liveness".to_owned(), Stage::Heal, false),
-        check("panic".to_owned(), Stage::Event, false),
-    ];
-    invariants.map(invariant).chain(others).collect()
 }

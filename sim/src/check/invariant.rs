@@ -73,6 +73,8 @@ pub struct InvariantViolation {
     /// The earlier events that it contradicts: the other election in the term, the forgotten
     /// promise.
     pub against: Vec<ConflictingEvent>,
+    /// The disputed data.
+    pub subject: Option<Subject>,
 }
 
 impl InvariantViolation {
@@ -84,6 +86,7 @@ impl InvariantViolation {
             about: Vec::new(),
             came: None,
             against: Vec::new(),
+            subject: None,
         })
     }
 
@@ -115,11 +118,10 @@ impl InvariantViolation {
         events.into_iter().fold(self, |violation, event| violation.against(event, what))
     }
 
-    /// Names the disputed data, whose history then explains the violation. It becomes the last line
-    /// of the story.
+    /// Names the disputed data, whose history then explains the violation.
     #[must_use]
     pub fn subject(mut self: Box<InvariantViolation>, subject: Subject) -> Box<InvariantViolation> {
-        self.story = format!("{}\n{}", self.story, subject.line());
+        self.subject = Some(subject);
         self
     }
 

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-/// The beginning of the line of a story that holds the subject.
-const PREFIX: &str = "subject: ";
+use serde::{Deserialize, Serialize};
 
 /// The disputed data of a violation. Its history becomes the figure and the numbered steps.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Subject {
     /// The entries at an index of the nodes' [logs](super::View::log).
@@ -33,27 +33,5 @@ impl fmt::Display for Subject {
             Subject::Promises(epoch) => write!(f, "promises for round {epoch}"),
             Subject::Node(name) => write!(f, "node {name}"),
         }
-    }
-}
-
-impl Subject {
-    /// Encodes the subject as a line of a story. The released types of violations have no other
-    /// field that could carry it.
-    pub(crate) fn line(&self) -> String {
-        format!("{PREFIX}{self}").replace('\n', " ")
-    }
-
-    /// Decodes the subject among the lines of a violation's story.
-    pub fn in_story(story: &[String]) -> Option<Subject> {
-        let text = story.iter().find_map(|line| line.strip_prefix(PREFIX))?;
-        if let Some(key) = text.strip_prefix("key ") {
-            return Some(Subject::Key(key.to_owned()));
-        }
-        if let Some(name) = text.strip_prefix("node ") {
-            return Some(Subject::Node(name.to_owned()));
-        }
-        let number = text.rsplit(' ').next()?.parse().ok()?;
-        let numbered = [Subject::Index, Subject::Slot, Subject::Votes, Subject::Promises];
-        numbered.into_iter().map(|subject| subject(number)).find(|subject| subject.to_string() == text)
     }
 }

@@ -144,12 +144,3 @@ fn long_values_stay_distinct() {
     assert_ne!(cell('a'), cell('b'));
     assert!(cell('a').value.chars().count() < MAX_VALUE + 10);
 }
-
-#[test]
-fn every_subject_is_decoded_from_its_line() {
-    let key = Subject::Key("slot 7".to_owned());
-    for subject in [Subject::Index(1), Subject::Slot(2), key, Subject::Votes(3), Subject::Promises(4)] {
-        assert_eq!(Subject::in_story(&["a headline".to_owned(), subject.line()]), Some(subject));
-    }
-    assert_eq!(Subject::in_story(&["subject: a letter 3".to_owned()]), None);
-}

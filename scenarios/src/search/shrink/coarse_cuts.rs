@@ -126,7 +126,10 @@ pub(super) fn keys(shrinker: &mut Shrinker<'_>) {
         return;
     }
     let story = match &shrinker.smallest.run.verdict {
-        Verdict::Violation(violation) => violation.story.join(" "),
+        Verdict::Violation(violation) => {
+            let subject = violation.subject.iter().map(|subject| format!(" {subject}"));
+            violation.story.join(" ") + &String::from_iter(subject)
+        }
         _ => String::new(),
     };
     let words: Set<&str> = story.split(|letter: char| !letter.is_alphanumeric()).collect();

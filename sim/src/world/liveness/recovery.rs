@@ -6,6 +6,7 @@ use super::healing::{Healed, describe_reachability, names};
 use super::rule::{Party, Rule};
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::node::{Cluster, Role, VoterSet};
+use crate::run::Violation;
 use crate::time::{Instant, Span};
 use crate::view::Subject;
 use crate::wait::patience;
@@ -252,9 +253,10 @@ impl Core<'_> {
         let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
         story.push(describe_reachability(&up, &self.network));
         story.extend(self.describe_bound());
+        let mut violation = Violation::new("liveness", property, self.now, story);
         if let (Party::Node(node), "catch-up" | "rejoin") = (overdue, property) {
-            story.push(Subject::Node(self.with_node_names(&node.to_string())).line());
+            violation.subject = Some(Subject::Node(self.with_node_names(&node.to_string())));
         }
-        self.fail("liveness", property.to_owned(), story);
+        self.violated(violation);
     }
 }

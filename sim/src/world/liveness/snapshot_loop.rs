@@ -5,6 +5,7 @@
 
 use super::health::{Grade, MILD_LOSS};
 use crate::id::{Endpoint, NodeId};
+use crate::run::Violation;
 use crate::time::Instant;
 use crate::view::Subject;
 use crate::world::Core;
@@ -79,8 +80,8 @@ impl Core<'_> {
             format!("the faults ended at {healed_at}; {elapsed} later {node} has not resumed replication"),
             format!("since {since}, it has received {count} snapshots or batches, each outdated on arrival"),
             format!("it has applied {applied} of {commits} committed entries"),
-            Subject::Node(node.to_string()).line(),
         ];
-        self.fail("liveness", "catch-up".to_owned(), story);
+        let subject = Some(Subject::Node(node.to_string()));
+        self.violated(Violation { subject, ..Violation::new("liveness", "catch-up", self.now, story) });
     }
 }
