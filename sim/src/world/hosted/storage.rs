@@ -4,6 +4,7 @@ use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::id::NodeId;
 use crate::protocol::internal::{PowerLoss, Remark, RemarkClass};
 use crate::run::{Abort, Violation};
+use crate::text::and_more;
 use crate::time::{Instant, Ppm};
 use crate::world::Core;
 use crate::world::excuses::LossCause;
@@ -123,9 +124,7 @@ fn describe(node: &str, at: Instant, loss: &PowerLoss) -> Vec<String> {
     let PowerLoss { model, operations, .. } = loss;
     let mut lines = vec![format!("a power loss of {node} at {at} undid these file operations ({model} model):")];
     lines.extend(operations.iter().take(SHOWN_OPERATIONS).map(|operation| format!("  {operation}")));
-    if let more @ 1.. = operations.len().saturating_sub(SHOWN_OPERATIONS) {
-        lines.push(format!("  and {more} more, listed in the trace"));
-    }
+    lines.extend(and_more("  ", operations.len(), SHOWN_OPERATIONS).map(|more| more + ", listed in the trace"));
     if loss.from_startup > 0 {
         lines.push("this includes writes of the start-up; `sync-startup = true` in [program] keeps those".to_owned());
     }

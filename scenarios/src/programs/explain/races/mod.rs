@@ -11,6 +11,7 @@ use shaketable_sim::param::Value;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{self, Violation};
+use shaketable_sim::text::and_more;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::races::{Control, Execution, Masks, Race, Status, TrialResult, Variant, Verdict, is_within};
 
@@ -210,7 +211,7 @@ impl Examination<'_> {
             return;
         }
         let names = requests.iter().take(MAX_UNPAIRED).map(|(kind, status)| format!("`{kind}` ({status})"));
-        let rest = (requests.len() > MAX_UNPAIRED).then(|| format!("and {} more", requests.len() - MAX_UNPAIRED));
+        let rest = and_more("", requests.len(), MAX_UNPAIRED);
         let reason = printable(&format!("the races of {}", Vec::from_iter(names.chain(rest)).join(", ")));
         let remedy = "a request is paired if its status is below 500, and it writes, or reads what a neighbour writes";
         self.remark(RemarkClass::Gap, "unpaired-requests", &reason, remedy);
