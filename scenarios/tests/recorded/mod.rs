@@ -60,6 +60,27 @@ fn json(operations: &[(&str, &str, &str)]) -> String {
 }
 
 #[test]
+fn a_history_passes_only_if_another_result_could_have_failed() {
+    let txn = |steps: &str| edn(&[("txn", &format!(":value {steps}"), &format!(":value {steps}"))]);
+    let (id, token) = (("generate", "", ":value 1"), ("acquire", "", ":value 1"));
+    let release = ("release", "", "");
+    assert_all(
+        "recorded-could-fail",
+        &[
+            (txn("[[:w :x 1]]"), "--model map", 4, "no `txn` with a read completed"),
+            (txn("[[:read :x nil]]"), "--model map", 0, "linearizable"),
+            (edn(&[id]), "--model unique-ids", 4, "no second successful `generate`"),
+            (edn(&[id, ("generate", "", ":value 2")]), "--model unique-ids", 0, "unique"),
+            (edn(&[token, ("acquire", "", ":value false"), release]), "--model fenced-lock", 4, "no second"),
+            (edn(&[token, ("acquire", "", ":value 2")]), "--model fenced-lock", 0, "increasing"),
+            // A free lock must not refuse, so one acquisition is a test.
+            (edn(&[("acquire", "", "")]), "--model lock", 0, "linearizable"),
+            (edn(&[("acquire", "", ":value false")]), "--model lock", 1, "not linearizable"),
+        ],
+    );
+}
+
+#[test]
 fn each_input_has_its_result() {
     for (path, options, code, part) in [
         ("nothing-completed/all-refused.edn", "", 4, "no operation completed (3 failed, 0 with"),

@@ -1,6 +1,8 @@
 //! Detects histories that would satisfy a model only because they record nothing to check.
 
-use super::model::{Model, Verb};
+use std::collections::BTreeSet;
+
+use super::model::{Model, Tested, Verb};
 use crate::calls::{Call, Fate, History, IgnoredField};
 use crate::event::Mistake;
 use crate::value::{Value, cut};
@@ -13,18 +15,31 @@ pub(crate) fn untested(model: &Model, history: &History) -> Option<String> {
         return Some(format!("no operation completed ({failed} failed, {unknown} with an unknown outcome)"));
     }
     // Every level of every model constrains only what operations have observed.
-    (!history.calls.iter().any(|call| has_observed(model, history, call))).then(|| no_observation(model))
+    (!could_fail(model, history)).then(|| no_observation(model))
 }
 
-fn has_observed(model: &Model, history: &History, call: &Call) -> bool {
-    let (Fate::Answered(answer, _), Some(verb)) = (&call.fate, model.verb(history.f(call))) else { return false };
-    !verb.answers.is_empty() && [answer, &call.argument].into_iter().any(verb.reads)
+/// Returns whether some result of the completed operations could have violated the model.
+fn could_fail(model: &Model, history: &History) -> bool {
+    let mut unpaired = BTreeSet::new();
+    history.calls.iter().any(|call| {
+        let (Fate::Answered(answer, _), Some(verb)) = (&call.fate, model.verb(history.f(call))) else { return false };
+        match verb.tested {
+            Tested::Never => false,
+            Tested::Always => true,
+            Tested::WithRead(reads) => reads(answer) || reads(&call.argument),
+            Tested::InPairs(is_compared) => is_compared(answer) && !unpaired.insert(call.key),
+        }
+    })
 }
 
 fn no_observation(model: &Model) -> String {
-    let verbs = model.verbs.iter().filter(|verb| !verb.answers.is_empty());
-    let named = |verb: &Verb| format!("`{}`{}", verb.name, if (verb.reads)(&Value::Nil) { "" } else { " with a read" });
-    format!("no {} completed", verbs.map(named).collect::<Vec<_>>().join(" or "))
+    let named = |verb: &Verb| match verb.tested {
+        Tested::Never => None,
+        Tested::Always => Some(format!("`{}`", verb.name)),
+        Tested::WithRead(_) => Some(format!("`{}` with a read", verb.name)),
+        Tested::InPairs(_) => Some(format!("second successful `{}` on one object", verb.name)),
+    };
+    format!("no {} completed", model.verbs.iter().filter_map(named).collect::<Vec<_>>().join(" or "))
 }
 
 /// Returns an error if all arguments or all results of an operation are nil, and an ignored field

@@ -93,13 +93,25 @@ pub struct Verb {
     pub(crate) answers: &'static str,
     /// Whether a history is meaningful if all its arguments or results are nil.
     pub(crate) is_optional: bool,
-    /// Returns whether an operation with this argument or result reads anything, if it has a
-    /// result.
-    pub(crate) reads: fn(&Value) -> bool,
+    /// When its result could violate the model.
+    pub(crate) tested: Tested,
+}
+
+/// When the result of a completed operation could violate its model.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Tested {
+    Never,
+    Always,
+    /// If its argument or its result has a read, according to this function.
+    WithRead(fn(&Value) -> bool),
+    /// If its object has given two results that this function accepts. They are only compared with
+    /// each other.
+    InPairs(fn(&Value) -> bool),
 }
 
 pub(crate) const fn verb(name: &'static str, takes: &'static str, answers: &'static str) -> Verb {
-    Verb { name, takes, answers, is_optional: false, reads: |_| true }
+    let tested = if answers.is_empty() { Tested::Never } else { Tested::Always };
+    Verb { name, takes, answers, is_optional: false, tested }
 }
 
 /// Creates an operation whose argument and result need not be recorded.

@@ -8,12 +8,12 @@ use super::{
 };
 use crate::calls::History;
 use crate::check::judge::{LINEARIZABLE, linearizable};
-use crate::check::model::{Initial, Judge, Model, Verb, optional, verb};
+use crate::check::model::{Initial, Judge, Model, Tested, Verb, optional, verb};
 use crate::check::translate::{Translate, fits};
 
 /// Declares a transaction. One that only writes observes nothing.
 const fn txn(takes: &'static str, answers: &'static str) -> Verb {
-    Verb { reads: transactions::has_read, ..verb("txn", takes, answers) }
+    Verb { tested: Tested::WithRead(transactions::has_read), ..verb("txn", takes, answers) }
 }
 
 const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
@@ -197,7 +197,13 @@ pub(crate) static MODELS: &[Model] = &[
     direct(
         "fenced-lock",
         "locks with fencing tokens: each holder gets a higher token than all earlier holders",
-        &[optional("acquire", "the holder's name, or nil", "the token, a non-negative integer, or false"), RELEASE],
+        &[
+            Verb {
+                tested: Tested::InPairs(|token| token.count().is_some()),
+                ..optional("acquire", "the holder's name, or nil", "the token, a non-negative integer, or false")
+            },
+            Verb { tested: Tested::Never, ..RELEASE },
+        ],
         numbered::FENCED,
         numbered::fenced,
         numbered::has_tokens,
@@ -210,7 +216,7 @@ pub(crate) static MODELS: &[Model] = &[
     direct(
         "unique-ids",
         "unique IDs: no ID is issued twice",
-        &[verb("generate", "", "an identifier")],
+        &[Verb { tested: Tested::InPairs(|_| true), ..verb("generate", "", "an identifier") }],
         &["unique"],
         numbered::unique,
         |_, _| true,
@@ -287,8 +293,7 @@ pub(crate) static MODELS: &[Model] = &[
     model::<map::Words>(
         "map",
         "like `rw-register`, but search-based: checks only linearizability, and allows duplicate writes",
-        &[verb(
-            "txn",
+        &[txn(
             "a list of reads `[r key nil]` and writes `[w key value]` of non-nil values",
             "the same list, with the values that were read in place of nil",
         )],

@@ -336,7 +336,7 @@ impl Words<'_> {
 }
 
 pub(super) fn has_read(transaction: &Value) -> bool {
-    items(transaction).is_some_and(|all| all.iter().filter_map(parts).any(|(f, ..)| f == "r"))
+    items(transaction).is_some_and(|all| all.iter().filter_map(parts).any(|(f, ..)| matches!(f, "r" | "read")))
 }
 
 /// Returns the reads and writes of a transaction.
