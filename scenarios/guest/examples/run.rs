@@ -70,7 +70,8 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
         for output in machine.run()? {
             match output {
                 Output::Stdout(line) => println!("{line}"),
-                Output::Stderr(line) | Output::Call(line) => eprintln!("{line}"),
+                Output::Stderr(line) => eprintln!("{line}"),
+                Output::Call(call) => eprintln!("{}", call.line(|_| {})),
                 Output::Record { file, line, .. } => eprintln!("{file}: {line}"),
                 Output::Exit(ExitStatus::Code(code)) => return Ok(ExitCode::from(code as u8)),
                 Output::Exit(status) => return Err(format!("the program {status}").into()),

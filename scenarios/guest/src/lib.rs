@@ -42,7 +42,7 @@ pub use model::client::{TcpClient, TcpEnd};
 pub use model::flow::{Flow, SegmentKind};
 pub use model::packet::Packet;
 pub use model::probe::Probe;
-pub use observe::{Access, AccessKind, Crash, CrashId, FailedCall, FailureCause, Observe, Tracking};
+pub use observe::{Access, AccessKind, Crash, CrashId, FailedCall, FailureCause, Observe, TracedCall, Tracking};
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 pub use waits::{BlockedCall, TcpConnection, TcpState, WaitingProcess, Waits};
 
@@ -166,7 +166,7 @@ pub enum Output {
     /// A system call has failed.
     Failed(FailedCall),
     /// A system call, with its result.
-    Call(String),
+    Call(TracedCall),
     /// A process has made this access for the first time.
     HostFile(Access),
 }

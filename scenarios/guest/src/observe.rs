@@ -35,6 +35,45 @@ pub struct Tracking {
     pub readings: bool,
 }
 
+/// The description of a system call. Its paths and buffers are neither shortened nor escaped yet,
+/// so that secrets can be found in them.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct TracedCall(Vec<Piece>);
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Piece {
+    Text(String),
+    /// Only the first `shown` bytes are printed.
+    Quoted {
+        bytes: Vec<u8>,
+        shown: usize,
+    },
+}
+
+impl TracedCall {
+    pub(crate) fn with(mut self, piece: Piece) -> TracedCall {
+        self.0.push(piece);
+        self
+    }
+
+    pub(crate) fn with_text(self, text: impl Into<String>) -> TracedCall {
+        self.with(Piece::Text(text.into()))
+    }
+
+    /// Returns it as one line. `mask` may first overwrite bytes of each path and buffer.
+    pub fn line(&self, mask: impl Fn(&mut [u8])) -> String {
+        let text = |piece: Piece| match piece {
+            Piece::Text(text) => text,
+            Piece::Quoted { mut bytes, shown } => {
+                mask(&mut bytes);
+                bytes.truncate(shown);
+                format!("\"{}\"", bytes.escape_ascii())
+            }
+        };
+        self.0.iter().cloned().map(text).collect()
+    }
+}
+
 /// Identifies a crash across the repetitions of its run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CrashId {

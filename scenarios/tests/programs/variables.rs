@@ -178,6 +178,25 @@ fn a_case_takes_its_variables_from_the_host_again() {
 }
 
 #[test]
+fn system_calls_are_masked_before_they_are_escaped_and_cut() {
+    let compose = "services: {app: {command: /usr/bin/python3 -S app.py, env_file: .env}}";
+    let app = r#"
+import json, os, time
+for value in [os.environb[b"ONE"], os.environb[b"TWO"]]:
+    for text in [value, b"." * 44 + value, json.dumps(value.decode()).encode()]:
+        os.write(1, text + b"\n")
+time.sleep(99)
+"#;
+    let dotenv = "ONE=FAKEpässword\nTWO=\"FAKE'word\"\n";
+    let files = [("s.toml", SCENARIO), ("compose.yaml", compose), (".env", dotenv), ("app.py", app)];
+    let project = project("variables-calls", &files);
+    run(&project, AS_RECORDED, "inspect s.toml --seed=0 --syscalls=calls", &[0]);
+    let calls = fs::read_to_string(project.0.join("calls")).expect("it is written");
+    assert_contains(&calls, &[r#"write(1, "*********\n", 10)"#, r#"....****", 54)"#]);
+    assert!(!calls.contains(MARK), "{calls}");
+}
+
+#[test]
 fn an_image_is_named_by_its_variable() {
     let compose = "services: {app: {image: './${FOLDER}', command: /app}}";
     let source = "#include <unistd.h>\nint main(void) { sleep(1); return 3; }";

@@ -69,7 +69,10 @@ impl<'a> Files<'a> {
         for (name, output) in &event.outputs {
             let stamp = format_args!("{seconds}.{:06} #{id}", nanos / 1000);
             match output {
-                Output::Call(call) => writeln!(self.syscalls, "{stamp} {name} {}", self.redaction.masked_call(call))?,
+                Output::Call(call) => {
+                    let line = call.line(|bytes| self.redaction.mask_payload(bytes));
+                    writeln!(self.syscalls, "{stamp} {name} {line}")?;
+                }
                 Output::Stdout(line) | Output::Stderr(line) | Output::JobLine(_, line) => {
                     let line = self.redaction.masked(line);
                     let _ = writeln!(self.logs.entry(name.clone()).or_default(), "{stamp} {line}");

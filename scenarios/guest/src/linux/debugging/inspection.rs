@@ -16,33 +16,42 @@ use crate::linux::state::call::{Call, Failure, Outcome, Reply};
 use crate::linux::tracing::status::mappings;
 use crate::linux::tracing::sys;
 use crate::model::scheduler::Tid;
-use crate::{AccessKind, Error, FailedCall, FailureCause, Output, Process};
+use crate::observe::Piece;
+use crate::{AccessKind, Error, FailedCall, FailureCause, Output, Process, TracedCall};
 
 /// The number of bytes that are shown of a write.
-const SHOWN_BYTES: u64 = 48;
+const SHOWN_BYTES: usize = 48;
+
+/// The number of bytes that are read of it, to recognize a secret that starts in the shown ones.
+const READ_BYTES: u64 = 256;
 
 /// The errors for a missing feature or privilege.
 const REFUSALS: [i32; 6] =
     [libc::ENOSYS, libc::EPERM, libc::EOPNOTSUPP, libc::EAFNOSUPPORT, libc::EPROTONOSUPPORT, libc::ENOPROTOOPT];
 
 /// Describes a call that is about to be made.
-pub(in crate::linux) fn describe(call: &Call) -> String {
-    let quoted = |bytes: Vec<u8>| format!("\"{}\"", bytes.escape_ascii());
-    let argument = |(index, kind): (usize, char)| {
+pub(in crate::linux) fn describe(call: &Call) -> TracedCall {
+    let argument = |index: usize, kind: char| {
         let value = call.args[index];
-        match kind {
-            'n' if value as i32 == libc::AT_FDCWD => Ok("AT_FDCWD".to_owned()),
-            'n' if value >> 32 == 0 => Ok((value as i32).to_string()),
-            'n' => Ok((value as i64).to_string()),
-            's' => call.memory.read_path(value).map(quoted),
-            'b' => call.memory.read(value, call.args[index + 1].min(SHOWN_BYTES) as usize).map(quoted),
-            _ => Ok(format!("{value:#x}")),
-        }
-        .unwrap_or_else(|_| format!("{value:#x}"))
+        let quoted = match kind {
+            'n' if value as i32 == libc::AT_FDCWD => return Piece::Text("AT_FDCWD".to_owned()),
+            'n' if value >> 32 == 0 => return Piece::Text((value as i32).to_string()),
+            'n' => return Piece::Text((value as i64).to_string()),
+            's' => call.memory.read_path(value).ok().map(|bytes| Piece::Quoted { shown: bytes.len(), bytes }),
+            'b' => {
+                let bytes = call.memory.read(value, call.args[index + 1].min(READ_BYTES) as usize);
+                bytes.ok().map(|bytes| Piece::Quoted { bytes, shown: SHOWN_BYTES })
+            }
+            _ => None,
+        };
+        quoted.unwrap_or_else(|| Piece::Text(format!("{value:#x}")))
     };
     let format = table::find(call.number).map_or(DEFAULT_TRACE, |entry| entry.trace);
-    let arguments: Vec<String> = format.chars().enumerate().map(argument).collect();
-    format!("[{}] {}({})", call.tid, call.number, arguments.join(", "))
+    let mut traced = TracedCall::default().with_text(format!("[{}] {}(", call.tid, call.number));
+    for (index, kind) in format.chars().enumerate() {
+        traced = traced.with_text(if index == 0 { "" } else { ", " }).with(argument(index, kind));
+    }
+    traced.with_text(")")
 }
 
 /// Returns the address of the first path that a call takes.
@@ -54,7 +63,7 @@ impl Kernel {
     /// Dispatches a call, and reports it once it has a result.
     pub(in crate::linux) fn dispatch_observed(&mut self, call: &mut Call) -> Reply {
         let observe = self.config.observe;
-        let description = if observe.calls { describe(call) } else { String::new() };
+        let description = observe.calls.then(|| describe(call));
         let needs_result = observe.calls || (observe.failures && path_argument(call).is_some());
         let reply = self.dispatch(call);
         if matches!(reply, Ok(Outcome::Pass)) && needs_result {
@@ -70,7 +79,7 @@ impl Kernel {
 
     /// Makes an attempt at a call that no thread is stopped at, and so cannot pass to the host.
     pub(in crate::linux) fn dispatch_to_end(&mut self, call: &mut Call) -> Reply {
-        let description = if self.config.observe.calls { describe(call) + " (io_uring)" } else { String::new() };
+        let description = self.config.observe.calls.then(|| describe(call).with_text(" (io_uring)"));
         let reply = match self.dispatch(call) {
             Ok(Outcome::Pass) => self.forward(call).map(Outcome::Return),
             reply => reply,
@@ -81,7 +90,7 @@ impl Kernel {
         reply
     }
 
-    fn report(&mut self, call: &Call, description: String, reply: &Reply) {
+    fn report(&mut self, call: &Call, description: Option<TracedCall>, reply: &Reply) {
         match *reply {
             Ok(Outcome::Return(errno @ -4095..0)) => self.note_failure(call, -errno as i32),
             Err(Failure::Errno(errno)) => self.note_failure(call, errno.0),
@@ -96,7 +105,7 @@ impl Kernel {
             Err(Failure::Errno(errno)) => error(errno.0),
             _ => return,
         };
-        self.outputs.extend(self.config.observe.calls.then(|| Output::Call(description + &ending)));
+        self.outputs.extend(description.map(|traced| Output::Call(traced.with_text(ending))));
     }
 
     fn note_failure(&mut self, call: &Call, errno: i32) {

@@ -3,6 +3,7 @@
 //! This happens outside the run, so it changes neither a digest nor the match of a log pattern. Only
 //! the names by which faults select tests and requests are masked during it.
 
+mod escapes;
 mod patterns;
 
 use std::borrow::Cow;
@@ -39,38 +40,39 @@ impl Redaction {
         Redaction(all)
     }
 
-    /// Returns the places of the secrets, in order and without overlaps. The start of a secret
-    /// counts too if `is_cut` accepts the bytes after it.
+    /// Returns the places of the secrets that are not escaped. The start of a secret counts too if
+    /// `is_cut` accepts the bytes after it.
     fn find(&self, text: &[u8], is_cut: fn(&[u8]) -> bool) -> Vec<Range<usize>> {
-        let mut found: Vec<Range<usize>> = Vec::new();
-        for (start, byte) in text.iter().enumerate().filter(|_| !self.0.is_empty()) {
-            let ends = self.0.get(byte).into_iter().flatten().filter_map(|pattern| pattern.end(text, start, is_cut));
-            let Some(end) = ends.max() else { continue };
-            match found.last_mut().filter(|last| last.end > start) {
-                Some(last) => last.end = last.end.max(end),
-                None => found.push(start..end),
-            }
-        }
-        found
+        let place = |(start, byte): (usize, &u8)| {
+            Some(start..self.0.get(byte)?.iter().filter_map(|pattern| pattern.end(text, start, is_cut)).max()?)
+        };
+        text.iter().enumerate().filter_map(place).collect()
     }
 
-    fn replace(&self, text: &str, is_cut: fn(&[u8]) -> bool) -> String {
-        let (mut masked, mut copied) = (String::new(), 0);
-        for Range { start, end } in self.find(text.as_bytes(), is_cut) {
-            masked.extend([&text[copied.min(start)..start], MASK]);
-            copied = text.len() - text[end..].strip_prefix('…').unwrap_or(&text[end..]).len();
-        }
-        masked + &text[copied..]
+    /// Returns the places that `find` reports at any level of escapes, in order and without
+    /// overlaps.
+    fn places(&self, text: &[u8], find: &dyn Fn(&[u8]) -> Vec<Range<usize>>) -> Vec<Range<usize>> {
+        let mut places = if self.0.is_empty() { Vec::new() } else { escapes::search(text, find) };
+        places.sort_by_key(|place| place.start);
+        places.dedup_by(|next, last| {
+            let overlaps = next.start < last.end;
+            if overlaps {
+                last.end = last.end.max(next.end);
+            }
+            overlaps
+        });
+        places
     }
 
     /// Returns a text without secrets. Logs and the summaries of requests shorten long values.
     pub(crate) fn masked(&self, text: &str) -> String {
-        self.replace(text, |rest| rest.starts_with("…".as_bytes()))
-    }
-
-    /// Does the same for a system call, which quotes only the start of a buffer.
-    pub(crate) fn masked_call(&self, text: &str) -> String {
-        self.replace(text, |rest| rest.starts_with(b"\""))
+        let find = |text: &[u8]| self.find(text, |rest| rest.starts_with("…".as_bytes()));
+        let (mut masked, mut copied) = (String::new(), 0);
+        for Range { start, end } in self.places(text.as_bytes(), &find) {
+            masked.extend([&text[copied.min(start)..start], MASK]);
+            copied = text.len() - text[end..].strip_prefix('…').unwrap_or(&text[end..]).len();
+        }
+        masked + &text[copied..]
     }
 
     pub(in crate::programs) fn mask(&self, text: &mut String) {
@@ -79,16 +81,20 @@ impl Redaction {
         }
     }
 
-    /// Overwrites the secrets in a packet, including those that continue in another one. Its length
-    /// stays, so that it can still be decoded.
+    /// Overwrites the secrets in a packet or a buffer, including those that continue in another
+    /// one. Its length stays, so that it can still be decoded.
     pub(crate) fn mask_payload(&self, payload: &mut [u8]) {
-        let continued = self.0.values().flatten().filter_map(|pattern| {
-            let bytes = pattern.bytes();
-            let lengths = MIN_SECRET_BYTES..bytes.len().min(payload.len() + 1);
-            lengths.rev().find(|length| payload.starts_with(&bytes[bytes.len() - length..]))
-        });
-        let continued = 0..continued.max().unwrap_or(0);
-        for place in self.find(payload, <[u8]>::is_empty).into_iter().chain([continued]) {
+        let find = |payload: &[u8]| {
+            let continued = self.0.values().flatten().filter_map(|pattern| {
+                let bytes = pattern.bytes();
+                let lengths = MIN_SECRET_BYTES..bytes.len().min(payload.len() + 1);
+                lengths.rev().find(|length| payload.starts_with(&bytes[bytes.len() - length..]))
+            });
+            let mut found = self.find(payload, <[u8]>::is_empty);
+            found.extend(continued.max().map(|length| 0..length));
+            found
+        };
+        for place in self.places(payload, &find) {
             payload[place].fill(b'*');
         }
     }
@@ -185,6 +191,27 @@ mod tests {
         ] {
             assert_eq!(redaction(secret).masked(text), expected, "{secret}");
         }
+    }
+
+    #[test]
+    fn a_value_is_masked_however_it_is_escaped() {
+        for (secret, escaped) in [
+            ("pässword", r"p\u00e4ssword"),
+            ("pässword", r"p\u00E4ssword"),
+            ("pässword", r"p\\u00e4ssword"),
+            ("pässword", r"p\xc3\xa4ssword"),
+            ("pässword", r"p\u{e4}ssword"),
+            ("🔑sesame", r"\ud83d\udd11sesame"),
+            ("🔑sesame", r"\U0001f511sesame"),
+            ("a<b>&c/d", r"a\u003cb\u003e\u0026c\/d"),
+            (r#"it's\t"x""#, r#"it\'s\\t\"x\""#),
+            ("sesame-ä-seed", r"sesame-\u00…"),
+        ] {
+            assert_eq!(redaction(secret).masked(&format!(r"é\n {escaped} \u00e4\")), r"é\n *** \u00e4\", "{escaped}");
+        }
+        let mut payload = br#"{"key":"p\u00e4ssword"}"#.to_vec();
+        redaction("pässword").mask_payload(&mut payload);
+        assert_eq!(payload, br#"{"key":"*************"}"#);
     }
 
     #[test]

@@ -6,7 +6,6 @@ use std::net::IpAddr;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-use serde_json::Value;
 use shaketable_containers::compose::MIN_SECRET_BYTES;
 
 /// A longer sequence of letters or of digits does not occur within another by accident.
@@ -95,14 +94,13 @@ fn parts(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Returns a text as it is, in a URL, in JSON, and at each offset in Base64.
+/// Returns a text as it is, in a URL, and at each offset in Base64.
 fn encodings(text: &str) -> impl Iterator<Item = String> {
-    let quoted = Value::from(text).to_string();
     let base64 = [0, 1, 2].map(|offset: usize| {
         let encoded = STANDARD_NO_PAD.encode([&[0; 2][..offset], text.as_bytes()].concat());
         // The letters at both ends also depend on the bytes around it.
         encoded[(8 * offset).div_ceil(6)..8 * (offset + text.len()) / 6].to_owned()
     });
     let in_url = utf8_percent_encode(text, ENCODED_IN_URLS).to_string();
-    [text.to_owned(), in_url, quoted[1..quoted.len() - 1].to_owned()].into_iter().chain(base64)
+    [text.to_owned(), in_url].into_iter().chain(base64)
 }
