@@ -37,7 +37,7 @@ fn clocks_beyond_the_bound_of_a_lease_prove_nothing_against_it() {
     let within = lease("within", &[RIGHT, PASSES]);
     assert_eq!((&within["outcome"], &within["assumption-exceeded"]), (&"passed".into(), &Json::Null), "{within}");
     let beyond = lease("beyond", &[RIGHT, PASSES, ("\"50%\"", "\"1%\"")]);
-    assert_eq!(beyond["outcome"], "passed", "{beyond}");
+    assert_eq!(beyond["outcome"], "assumption-exceeded", "{beyond}");
     let (seeds, why) = (&beyond["assumption-exceeded"]["seeds"], beyond["assumption-exceeded"]["why"].as_str());
     assert!(seeds.as_u64().is_some_and(|seeds| seeds > 0), "{beyond}");
     let why = why.expect("a reason");

@@ -229,11 +229,7 @@ fn a_note_names_a_choice_that_the_seeds_ignore() {
     let (directory, swarm) = (failover("set-ignored"), "run s.toml --seed=0 --set=swarm.faults=none");
     expect(
         &directory,
-        &[
-            (&format!("{swarm} --set=raft.read=read-index,log"), 0, "`raft.read=read-index` is the default"),
-            ("run s.toml --seed=0 --strategy=auto --set=heal={within=2s}", 0, "no faults are generated for s.toml"),
-            ("hunt s.toml --runs=1 --from=0 --set=heal={within=2s}", 0, "its recovery bound is below 3s"),
-        ],
+        &[(&format!("{swarm} --set=raft.read=read-index,log"), 0, "`raft.read=read-index` is the default")],
     );
     let fixed = format!("{swarm} --set=raft.read=read-index,log --set=swarm.config=none");
     let output = command(&Vec::from_iter(fixed.split(' '))).current_dir(&directory).output().unwrap();

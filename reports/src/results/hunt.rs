@@ -199,7 +199,7 @@ impl Hunted {
             is_nondeterministic: self.grounds.iter().any(|scenario| scenario.wavering.is_some()),
             has_violation: self.prey.iter().any(|finding| !finding.expected),
             has_inconclusive_run: self.grounds.iter().any(|scenario| scenario.inconclusive.is_some()),
-            has_stated_excess: self.grounds.iter().any(|scenario| scenario.excess.is_some()),
+            has_stated_excess: self.exceeds_an_assumption(),
             has_valid_run,
             // A gap comes first, because a larger budget may not close it.
             has_seeds_left: has_valid_run && !has_gap && self.has_gap(&[UNFINISHED_LIST]),
@@ -207,6 +207,11 @@ impl Hunted {
             ..Facts::default()
         };
         combine([judge(facts)], self.interrupted).exit()
+    }
+
+    /// Returns whether a stated fault outside the fault model has broken a property.
+    pub fn exceeds_an_assumption(&self) -> bool {
+        self.grounds.iter().any(|scenario| scenario.excess.is_some())
     }
 
     /// Returns whether a scenario without findings has too little evidence for a pass.

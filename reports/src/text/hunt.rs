@@ -223,6 +223,7 @@ pub(crate) fn sentence(hunted: &Hunted) -> (Tint, String) {
         |scenario: &HuntedScenario| scenario.inconclusive.as_ref().is_some_and(|notice| notice.seeds == scenario.runs);
     let (tint, found) = match unexpected {
         0 if hunted.grounds.iter().any(has_no_verdict) => (Tint::Doubtful, "no verdict".to_owned()),
+        0 if hunted.exceeds_an_assumption() => (Tint::Doubtful, "assumption exceeded".to_owned()),
         0 if hunted.lacks_evidence() => (Tint::Doubtful, "nothing tested".to_owned()),
         0 if hunted.prey.len() as u64 == to_review => (Tint::Good, "nothing found".to_owned()),
         0 => (Tint::Good, "nothing unexpected found".to_owned()),

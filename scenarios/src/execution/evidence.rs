@@ -67,7 +67,7 @@ impl Requirements {
         let states_race = runs_programs && scenario.race().is_some();
         expect.requires_evidence.then_some(Requirements {
             fault: (states_faults && !is_maelstrom) || generates_faults || states_race,
-            every_fault: states_faults && !generates_faults,
+            every_fault: states_faults && scenario.keeps_stated_faults(),
         })
     }
 

@@ -113,6 +113,12 @@ impl Scenario {
         applied.iter().map(again).collect()
     }
 
+    /// Returns whether every seed plans the file's faults, and any generated ones after them.
+    pub(crate) fn keeps_stated_faults(&self) -> bool {
+        let only_adds = matches!(self.strategy, Strategy::Auto | Strategy::Pct) && !self.protocol.hosted;
+        self.strategy == Strategy::File || only_adds
+    }
+
     /// Returns whether the file states all faults that excuse a violation. Others are generated.
     pub(crate) fn states_excuse_of(&self, excused: &ExcusedViolation) -> bool {
         let is_stated = |fault: &PlannedFault| {

@@ -6,7 +6,6 @@ use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::swarm::{FaultModel, Swarm, aimed, priorities};
-use shaketable_sim::text::and_more;
 use shaketable_sim::time::Instant;
 
 use crate::input::selection::Selection;
@@ -24,18 +23,8 @@ const ELECTIONS: u64 = 10;
 /// The number of seeds that are drawn to see whether they change a parameter.
 const PROBES: u64 = 64;
 
-/// Prints a note if the seeds will ignore a strategy or an override that the user has chosen.
+/// Prints a note if the seeds will ignore an override that the user has chosen.
 pub(crate) fn note_ignored_choices(scenarios: &[Scenario]) {
-    let mut scripted = scenarios.iter().filter(|it| it.strategy != Strategy::File && it.is_scripted());
-    if let Some(first) = scripted.next() {
-        let (name, time) = (first.path.display(), first.fault_model().patience.times(ELECTIONS));
-        let others = and_more(" ", scripted.count(), 0);
-        tell_once(format!(
-            "note: no faults are generated for {name}{}, because its recovery bound is below {time}; raise \
-             `within` in [heal]\n",
-            others.unwrap_or_default()
-        ));
-    }
     for scenario in scenarios.iter().filter(|scenario| !scenario.protocol.hosted) {
         for setting in Selection::of(&scenario.path).options.overrides() {
             let Some((_, key)) = setting.key.split_once('.').filter(|(table, _)| *table == scenario.protocol.name)
@@ -97,7 +86,7 @@ impl Scenario {
             unbounded.plan.remove_bounds();
             return Cow::Owned(unbounded.drawn(seed).into_owned());
         }
-        if let Some(lenient) = self.with_time_to_recover() {
+        if let Some(lenient) = self.with_time_to_recover().filter(|_| !self.runs_as_written(seed)) {
             return Cow::Owned(lenient.drawn(seed).into_owned());
         }
         if self.strategy != Strategy::File
@@ -105,8 +94,7 @@ impl Scenario {
         {
             return Cow::Owned(Scenario { config, ..self.clone() }.drawn(seed).into_owned());
         }
-        let is_unchanged = self.is_scripted() || self.runs_as_written(seed);
-        let strategy = if is_unchanged { Strategy::File } else { self.strategy.for_seed(seed) };
+        let strategy = if self.runs_as_written(seed) { Strategy::File } else { self.strategy.for_seed(seed) };
         if self.has_generated_episodes(strategy) {
             return Cow::Owned(self.with_dense_faults(seed));
         }
@@ -160,21 +148,15 @@ impl Scenario {
         self.has_dense_faults() && (strategy == Strategy::Auto || (is_swarm && self.has_services()))
     }
 
-    /// Returns whether the file scripts who leads when and rules out everything else: its bound
-    /// after the heal leaves no time for even a few elections. With further faults, the cluster
-    /// would be blamed for missing that bound. Runs of programs are extended instead.
-    pub(crate) fn is_scripted(&self) -> bool {
-        let patience = self.fault_model().patience;
-        !self.protocol.hosted && self.plan.recovery_bound(false).is_some_and(|bound| bound < patience.times(ELECTIONS))
-    }
-
-    /// Returns a scenario of programs with the default recovery bound, if its own is too short for
-    /// generated faults: a single TCP retransmission can exceed it.
+    /// Returns the scenario with the default recovery bound, if its own is too short for generated
+    /// faults: a few elections, or a single TCP retransmission, can exceed it.
     pub(super) fn with_time_to_recover(&self) -> Option<Scenario> {
-        let limit = self.plan.extend_to().filter(|_| self.strategy != Strategy::File)?;
-        (limit < self.fault_model().patience.times(ELECTIONS)).then(|| {
+        let own = if self.protocol.hosted { self.plan.extend_to() } else { self.plan.recovery_bound(false) };
+        let own = own.filter(|_| self.strategy != Strategy::File)?;
+        let needed = self.fault_model().patience.times(ELECTIONS);
+        (own < needed).then(|| {
             let mut lenient = self.clone();
-            lenient.plan.set_extend_to(Some(self.runtime.recovery_bound()));
+            lenient.plan.set_extend_to(Some(self.runtime.recovery_bound().max(needed)));
             lenient
         })
     }

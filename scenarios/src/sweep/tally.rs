@@ -23,7 +23,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::guard::journal;
 use crate::registry::Abort;
-use crate::scenario::{Scenario, Strategy};
+use crate::scenario::Scenario;
 use crate::trace::active_faults::faults_to_show;
 
 /// The runs of one seed.
@@ -109,7 +109,7 @@ impl<'a> Tally<'a> {
         let mut coverage = attempt.run.coverage.clone();
         // Faults that a seed draws follow those of the file. Other strategies replace some of
         // those.
-        let written = if self.scenario.strategy == Strategy::File { self.scenario.plan.faults.len() } else { 0 };
+        let written = if self.scenario.keeps_stated_faults() { self.scenario.plan.faults.len() } else { 0 };
         coverage.never_struck.retain(|fault| fault.number <= written);
         let has_passed = attempt.deterministic && attempt.run.verdict == Verdict::Pass;
         if let Some(single_seed) = self.single_seed.as_mut().filter(|_| has_passed) {

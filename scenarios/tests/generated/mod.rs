@@ -98,10 +98,10 @@ fn a_correct_protocol_is_never_blamed_sampled() {
     // A sampled trigger may never fire. Such a run is complete, but earns no pass.
     let (ineffective, undecided): (Vec<&str>, Vec<&str>) =
         undecided.into_iter().partition(|shown| shown.contains("nothing-tested | no-effective-fault"));
-    // So is one with a sampled command that has no effect, or a timed fault without a target.
+    // So is one with a sampled command that has no effect, or any fault that was never injected.
     let (ignored, undecided): (Vec<&str>, Vec<&str>) =
         undecided.into_iter().partition(|shown| shown.contains("nothing-tested | uninjected-fault"));
-    println!("{} scenarios have a fault that was ignored or vetoed", ignored.len());
+    println!("{} scenarios have a fault that was ignored or never injected", ignored.len());
     file(&folder, "undecided.txt", &undecided.join("\n"));
     println!(
         "{count} scenarios from seed {first}: {} false alarms, {} without a verdict, {} without an effective fault",
@@ -112,7 +112,7 @@ fn a_correct_protocol_is_never_blamed_sampled() {
     assert!(blamed.is_empty(), "\n{}", blamed.join("\n"));
     assert!(undecided.len() as u64 * 100 <= count * 3, "\n{}", undecided.join("\n"));
     assert!(ineffective.len() as u64 * 4 <= count, "\n{}", ineffective.join("\n"));
-    assert!(ignored.len() as u64 * 2 <= count, "\n{}", ignored.join("\n"));
+    assert!(ignored.len() as u64 * 4 <= count * 3, "\n{}", ignored.join("\n"));
     let missing = FAULTS.iter().filter(|kind| !results.iter().any(|(.., kinds)| kinds.contains(&kind.name)));
     let missing: Vec<&str> = missing.map(|kind| kind.name).collect();
     assert!(missing.len() <= scaled(3, 0), "no scenario has {missing:?}");

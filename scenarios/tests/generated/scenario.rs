@@ -297,7 +297,7 @@ impl Generator {
             args.iter().for_each(|(key, value)| line(format_args!("{key} = {value}")));
         }
         if let Some(heal) = plan.heal {
-            line(format_args!("\n[heal]\nat = \"{}\"", heal.at));
+            line(format_args!("\n[heal]\nrestore-quorum = true\nat = \"{}\"", heal.at));
         }
         // A protocol's swarm scenario states whether it guarantees anything about the history.
         let swarm = std::fs::read_to_string(format!("{ROOT}/scenarios/{name}/swarm.toml")).expect("a swarm scenario");

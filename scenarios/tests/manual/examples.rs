@@ -131,7 +131,9 @@ fn the_first_program_works_as_shown() {
 #[test]
 fn a_broken_example_is_reported_and_updated() {
     let history = r#"{"type":"invoke","process":1,"f":"write","value":1}
-{"type":"ok","process":1}"#;
+{"type":"ok","process":1}
+{"type":"invoke","process":1,"f":"read"}
+{"type":"ok","process":1,"value":1}"#;
     let save = format!("Save this as `a.ndjson`:\n\n```json\n{history}\n```\n");
     let session = |rest: &str| format!("```console\n$ shaketable check a.ndjson{rest}\n```\n");
     let follow = |page: &str| follow(page, &folder("manual-planted"), is_console);

@@ -141,6 +141,6 @@ fn seeds_that_share_a_start_up_confirm_no_share() {
     let scenario =
         STORE.replace("0..1", "0..6").replace("[program]", "[program]\nlog.ready = 'leader'\nstart = 'ready'");
     let scenario = format!("columns = 'p50'\n{scenario}[expect]\nbounds = ['p50 <= 1s in 50%']");
-    assert_has(&project.run(&scenario, 4), &["the seeds share 1 start-up, so they are not independent"]);
+    assert_has(&project.run(&scenario, 3), &["the seeds share 1 start-up, and are not independent"]);
     project.run(&scenario.replace("[program]", "[program]\nseeds-per-startup = 1"), 0);
 }

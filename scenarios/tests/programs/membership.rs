@@ -72,7 +72,8 @@ fn members_are_removed_and_added_one_at_a_time() {
 fn the_heal_needs_a_quorum_of_the_resulting_members() {
     let project = project("quorum", SERVER, CHANGE);
     let is_restarted = |members: &str| {
-        let loss = "[[fault]]\ncrash = { node = 'n2', at = '9s', permanent = true, max-down = 'any' }";
+        let loss = "[[fault]]\ncrash = { node = 'n2', at = '9s', permanent = true, max-down = 'any' }\n\
+                    [heal]\nrestore-quorum = true";
         let scenario = GROUP.replace("JOIN", "").replace(r#"["n1", "n2"]"#, members) + loss;
         steps(&project.trace(&scenario)).iter().any(|step| step.starts_with("n2 boots"))
     };

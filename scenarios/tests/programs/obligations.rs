@@ -204,7 +204,10 @@ fn a_scenario_without_runs_is_no_pass() {
     for name in ["a.toml", "b.toml", "c.toml"] {
         file(&project.0, name, &store("plain", &format!("{ADD}\n{READ}")));
     }
-    assert_eq!(gaps(&project.json("hunt a.toml b.toml c.toml --from=0 --runs=2", 4), 2), ["no-runs"]);
+    assert_eq!(
+        gaps(&project.json("hunt a.toml b.toml c.toml --from=0 --runs=2", 4), 2),
+        ["no-runs", "unfinished-list"]
+    );
 }
 
 #[test]

@@ -38,6 +38,10 @@ fn a_stated_fault_that_no_seed_injects_is_nothing_tested_with_any_seeds() {
             assert_has(&text(&directory, line, 4), &["fault 1 (crash)", reason]);
         }
     }
+    let vetoed = project("vetoed", &POWER_FAILURES.replace("/acks-before-sync", ""));
+    for line in ["hunt s.toml --from=0 --runs=8", "run s.toml --seeds=0..8 --strategy=auto"] {
+        assert_has(&text(&vetoed, line, 4), &["fault 1 (crash) was never injected"]);
+    }
     let directory = project("optional", UNFIRED_TRIGGER);
     text(&directory, "ci s.toml --junit=junit.xml", 4);
     assert_has(&fs::read_to_string(directory.join("junit.xml")).expect("a report"), &["<failure", "never injected"]);
@@ -74,8 +78,9 @@ fn data_that_a_stated_fault_destroys_fails_every_command_and_leaves_a_case() {
     assert_has(&fs::read_to_string(directory.join("junit.xml")).expect("a report"), &["<failure", "replay shaket"]);
 
     for shard in ["1/2", "2/2"] {
-        row(&directory, &format!("run s.toml --shard={shard} --out=shards"));
+        text(&directory, &format!("run s.toml --shard={shard} --out=shards"), 4);
     }
+    text(&directory, "hunt s.toml --from=0 --runs=30 --shard=1/2 --out=hunted", 4);
     assert_has(&text(&directory, "merge shards --out=merged", 4), &["replay merged/"]);
 }
 
@@ -84,4 +89,11 @@ fn a_quorum_that_only_some_seeds_lose_stays_excused() {
     let crashes = "fault.1={crash={node=random,every=[1s,2s],times=2,until=2500ms,permanent=true,max-down=any}}";
     let result = row(&project("some-quorums", LOST_MAJORITY), &format!("run s.toml --seeds=0..12 --set={crashes}"));
     assert!(result["outcome"] == "passed" && result["outcomes"]["assumption-exceeded"].as_u64() > Some(0), "{result}");
+}
+
+#[test]
+fn a_short_recovery_bound_does_not_keep_a_hunt_from_generating_faults() {
+    let directory = project("short-bound", "protocol = 'raft'\nnodes = 3\nduration = '3s'\nheal.within = '1s'");
+    let hunted = row(&directory, "hunt s.toml --from=0 --runs=16");
+    assert!(hunted["coverage"]["faults"].as_u64() > Some(16) && hunted["finding"] == 0, "{hunted}");
 }

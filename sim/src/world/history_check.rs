@@ -27,7 +27,11 @@ fn judge_isolation<S: Spec>(
 ) -> Verdict {
     let finding = match ListOp::decide(transactions, Assumptions::default(), level, budget) {
         Ok(Decision::Violated(finding)) => finding,
-        Ok(Decision::Holds | Decision::NothingFound) => return Verdict::Pass,
+        Ok(Decision::Holds) => return Verdict::Pass,
+        Ok(Decision::NothingFound) => {
+            let why = "no anomaly was found, but the reads do not determine the complete version order";
+            return Verdict::inconclusive(why.to_owned());
+        }
         Ok(Decision::LeftOut(keys)) => return Verdict::inconclusive(keys[0].tell(&transactions::Numbers)),
         Ok(Decision::Exhausted(reason)) => {
             let why = Decision::describe_limit(reason);
@@ -62,5 +66,39 @@ fn judge<S: Spec>(history: &History<S>, budget: linearizable::Budget) -> Verdict
             let violation = Violation::new("linearizability", property, at, story);
             Verdict::Violation(Violation { about: about.collect(), ..violation })
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::transactions::{Key, Outcome, Process, TransactionId, Value};
+    use crate::spec::register::Register;
+
+    #[test]
+    fn an_open_version_order_is_no_pass() {
+        let append = |key, value| ListOp::Append { key: Key(key), value: Value(value) };
+        let read =
+            |key, list: &[u64]| ListOp::Read { key: Key(key), list: Some(list.iter().copied().map(Value).collect()) };
+        // A long fork rules out snapshot isolation, and no read orders the last two appends.
+        let ops = [
+            vec![append(0, 1)],
+            vec![append(1, 1)],
+            vec![read(0, &[1]), read(1, &[])],
+            vec![read(0, &[]), read(1, &[1])],
+            vec![append(0, 2), append(1, 2)],
+            vec![append(0, 3), append(1, 3)],
+        ];
+        let concurrent = |(index, ops)| Transaction {
+            id: TransactionId(index),
+            process: Process(index),
+            ops,
+            invoked: index,
+            outcome: Outcome::Committed { completed: 10 + index },
+        };
+        let transactions = Vec::from_iter((0..).zip(ops).map(concurrent));
+        let budget = linearizable::Budget { states: 1 << 20, bytes: 1 << 30 };
+        let verdict = judge_isolation::<Register>(&transactions, &Vec::new(), Isolation::ConsistentView, budget);
+        assert!(verdict.to_string().contains("do not determine the complete version order"), "{verdict}");
     }
 }

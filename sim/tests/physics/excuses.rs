@@ -144,7 +144,7 @@ fn a_lying_disk_excuses_only_if_it_has_lost_data() {
 }
 
 #[test]
-fn a_wipe_excuses_only_beyond_a_declared_fault_model() {
+fn a_wipe_excuses_only_beyond_the_fault_model() {
     let wipe = fault("wipe", &[("node", "n1"), ("max-down", "any")]).at(Span::millis(500));
     let mut plan = Plan { nodes: 1, ..plan(vec![wipe.lasting(Span::millis(5), Span::millis(5))]) };
     plan.clients.workload = "mixed";
@@ -154,8 +154,10 @@ fn a_wipe_excuses_only_beyond_a_declared_fault_model() {
     };
     let protocol = || Protocol::new("service", "a counter", |_| Flaw::None);
     let declared = |disks| protocol().fault_model("lost disks", FaultModel::default().lost_disks(disks));
-    assert!(excuse(run(declared(0))).contains("limit on lost disks is 0"));
-    for claims in [protocol(), declared(1), declared(0).tolerates(|excess| matches!(excess, Excess::LostDisk(_)))] {
+    for intact in [protocol(), declared(0)] {
+        assert!(excuse(run(intact)).contains("limit on lost disks is 0"));
+    }
+    for claims in [declared(1), declared(0).tolerates(|excess| matches!(excess, Excess::LostDisk(_)))] {
         assert!(signature(&run(claims)).starts_with("linearizability"));
     }
 }

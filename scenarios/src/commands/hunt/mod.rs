@@ -199,9 +199,12 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     let limits =
         Limits { runs, lasting: lasting.map(Duration::from), jobs: args.jobs, fails_fast: args.fail_fast, waivers };
     let is_shard = args.part.chosen().is_ok_and(|shard| shard.is_some());
-    run(opened, limits, &output, &|exit| {
+    run(opened, limits, &output, &|hunted| {
         // Whether the evidence suffices depends on the other shards too, so `merge` judges that.
-        let exit = if is_shard && exit == Exit::NothingTested { Exit::Pass } else { exit };
+        let exit = match hunted.exit() {
+            Exit::NothingTested if is_shard && !hunted.exceeds_an_assumption() => Exit::Pass,
+            exit => exit,
+        };
         if args.functions.write() { exit } else { exit.or(Exit::Usage) }
     })
 }
@@ -219,7 +222,7 @@ pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Resu
         let folder = quoted(&opened.store.folder);
         tell(&format!("to resume the merged hunt, repeat its command without the shard, and with `--out {folder}`\n"));
     }
-    run(opened, Limits { runs: Some(0), ..Limits::default() }, output, &|exit| refusal.unwrap_or(exit))
+    run(opened, Limits { runs: Some(0), ..Limits::default() }, output, &|hunted| refusal.unwrap_or(hunted.exit()))
 }
 
 /// Reads the scenarios, and gives them the strategy of the hunt.

@@ -76,7 +76,7 @@ pub(super) fn run(
     opened: Opened,
     limits: Limits,
     output: &Output<'_>,
-    conclude: &dyn Fn(Exit) -> Exit,
+    conclude: &dyn Fn(&Hunted) -> Exit,
 ) -> io::Result<Exit> {
     let Opened { scenarios, search, store, state, collector, executions, stopped_shards } = opened;
     let (folder, look, strategy) = (&store.folder, output.look, search.strategy());
@@ -167,7 +167,7 @@ pub(super) fn run(
         removal_runs: state.removal_runs,
         removal_time: span(removal_time),
     });
-    let exit = conclude(done.exit()).or(if kept.is_ok() && written { Exit::Pass } else { Exit::Usage });
+    let exit = conclude(&done).or(if kept.is_ok() && written { Exit::Pass } else { Exit::Usage });
     let exit = output.junit.write(exit, &|| junit(&done, exit));
     print(&match output.format {
         Format::Human if output.details => hunted_text(&done, stdout_style(look.color)),

@@ -101,6 +101,8 @@ fn exit(parts: &[Part], failing: usize) -> Exit {
         Exit::Violation
     } else if parts.iter().any(|part| part.counts.inconclusive.is_some()) {
         Exit::Inconclusive
+    } else if parts.iter().any(|part| part.counts.excess.is_some()) {
+        Exit::NothingTested
     } else {
         Exit::Pass
     }

@@ -23,13 +23,6 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
     let drawn = scenario.drawn(seed);
     let mut text = String::new();
     comment(&mut text, &format!("The configuration that seed {seed} generates from {}.", scenario.path.display()));
-    if scenario.strategy != Strategy::File && scenario.is_scripted() {
-        comment(
-            &mut text,
-            "The scenario scripts its leader changes and leaves no time for other faults, so every strategy follows \
-             the file.",
-        );
-    }
     keys(&mut text, &Args::new(vec![("duration", Value::Span(drawn.plan.duration))]));
     if scenario.strategy == Strategy::Auto {
         keys(&mut text, &Args::new(vec![("nodes", Value::Count(drawn.plan.nodes as u64))]));

@@ -105,6 +105,9 @@ impl<'a> Hunt<'a> {
         lane.system.add(one.scenario.runtime.identity());
         lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());
         lane.coverage.add(&counted.coverage);
+        if self.scenarios[one.lane].keeps_stated_faults() {
+            lane.coverage.never_struck.retain(|fault| fault.number <= self.scenarios[one.lane].plan.faults.len());
+        }
         count_skipped_faults(&self.scenarios[one.lane], counted, &mut lane.coverage);
         let seed = run.seed.0;
         let mut met_before = None;

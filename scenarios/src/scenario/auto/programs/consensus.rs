@@ -39,7 +39,7 @@ impl Scenario {
 
     /// Returns the gap of the large values that generated runs omit, because they do not work.
     pub(crate) fn untested_values(&self) -> Option<Remark> {
-        let is_generated = self.has_dense_faults() && self.strategy != Strategy::File && !self.is_scripted();
+        let is_generated = self.has_dense_faults() && self.strategy != Strategy::File;
         is_generated.then(|| self.runtime.untested_values(&self.setting(None, Seed(0))))?
     }
 
