@@ -229,7 +229,8 @@ impl Terms {
             return wanted;
         }
         let part = |whole: u128| whole.saturating_mul(self.asked.into()) / u128::from(self.meant_for);
-        let rounded = (part(part(u128::from(wanted) << 8)) + (1 << 7)) >> 8;
+        // From half of the seeds on, a goal of 1 remains.
+        let rounded = (part(part(u128::from(wanted) << 8)) + (3 << 6)) >> 8;
         if self.asked > 1 { u64::try_from(rounded).unwrap_or(wanted) } else { 0 }
     }
 
