@@ -78,12 +78,12 @@ fn a_violation_leaves_the_later_checks_unchecked() {
 }
 
 #[test]
-fn the_last_line_counts_the_excused_seeds() {
+fn the_last_line_says_that_an_assumption_was_exceeded() {
     let out = folder("excused");
     let scenario = "scenarios/tests/.verdicts/syncs-ignored.toml";
     let output = shaketable(&["run", scenario, "--seeds=0..3", "--out", out.to_str().expect("text")]);
     let last = output.stdout.lines().last().expect("a report");
-    assert!(last.ends_with("assumption exceeded in 3 seeds"), "{}", output.stdout);
+    assert!(last == "not as expected: assumption exceeded", "{}", output.stdout);
 }
 
 /// Returns the lines of the trace of a scenario.

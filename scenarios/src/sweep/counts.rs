@@ -12,7 +12,7 @@ use shaketable_reports::{
     Sought, Statistics, Tested, Unmet,
 };
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::Outage;
+use shaketable_sim::protocol::internal::{Outage, Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::view;
@@ -222,16 +222,15 @@ impl Terms {
         }
     }
 
-    /// Returns a goal of `reach` for the seeds that run. A small sample varies more, so a fraction
-    /// of the file's seeds needs the square of that fraction. A single one of them needs nothing.
+    /// Returns a goal of `reach` for the seeds that run. A sample varies more, so a fraction of the
+    /// file's seeds needs the square of that fraction. Less than half, or one seed, needs nothing.
     pub(crate) fn goal(&self, wanted: u64) -> u64 {
-        if self.asked >= self.meant_for {
-            return wanted;
+        let part = |whole: u64| (u128::from(whole) * u128::from(self.asked)).div_ceil(self.meant_for.into()) as u64;
+        match self.asked {
+            asked if asked >= self.meant_for => wanted,
+            asked if asked > 1 && asked >= self.meant_for.div_ceil(2) => part(part(wanted)),
+            _ => 0,
         }
-        let part = |whole: u128| whole.saturating_mul(self.asked.into()) / u128::from(self.meant_for);
-        // From half of the seeds on, a goal of 1 remains.
-        let rounded = (part(part(u128::from(wanted) << 8)) + (3 << 6)) >> 8;
-        if self.asked > 1 { u64::try_from(rounded).unwrap_or(wanted) } else { 0 }
     }
 
     /// Returns whether a violation is expected.
@@ -368,12 +367,19 @@ impl Part {
             requirements.mark(&mut self.counts.coverage);
         }
         self.remark_on_bounds();
-        let unmet = self.unmet();
+        let mut unmet = self.goals();
+        let is_waived = |goal: &&Unmet| self.terms.asked > 1 && (goal.wanted, goal.got) == (0, 0);
+        for Unmet { name, .. } in unmet.iter().take(self.terms.reach.len()).filter(is_waived) {
+            let remedy = format!("it is required with {} seeds", self.terms.meant_for.div_ceil(2));
+            Remark::new(RemarkClass::Gap, "unreached-goal", &format!("`{name}` in `reach` is 0"), &remedy)
+                .add_to(&mut self.counts.coverage);
+        }
+        unmet.retain(|goal| goal.got < goal.wanted);
         (result::judge(self.facts(&unmet)), unmet)
     }
 
-    /// Returns the coverage that was not reached.
-    fn unmet(&self) -> Vec<Unmet> {
+    /// Returns the goals of `reach`, and then the properties that were missed.
+    fn goals(&self) -> Vec<Unmet> {
         let (mut named, properties) = (self.counts.coverage.named(), self.counts.coverage.properties());
         named.extend(properties.iter().map(|property| (property.name, property.hits)));
         let got = |wanted: &str| named.iter().find(|(name, _)| *name == wanted).map_or(0, |(_, number)| *number);
@@ -384,8 +390,7 @@ impl Part {
             .filter(|property| self.terms.requires_properties && PropertyResult::of(property).is_missed())
             .filter(|property| self.terms.reach.iter().all(|(name, _)| name != property.name))
             .map(|property| Unmet { name: property.name.to_owned(), wanted: 1, got: 0 });
-        let scaled = numbers.chain(missed).map(|it| Unmet { wanted: self.terms.goal(it.wanted), ..it });
-        scaled.filter(|unmet| unmet.got < unmet.wanted).collect()
+        numbers.chain(missed).map(|goal| Unmet { wanted: self.terms.goal(goal.wanted), ..goal }).collect()
     }
 
     fn facts(&self, unmet: &[Unmet]) -> Facts {
