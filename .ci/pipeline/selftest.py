@@ -137,7 +137,7 @@ class PipelineTest(unittest.TestCase):
         for changed, expected in {
             ".ci/run": names,
             "sim/src/lib.rs": names,
-            "scenarios/guest/src/lib.rs": of_tests | of_programs | {"debug-digests"},
+            "scenarios/crates/guest/src/lib.rs": of_tests | of_programs | {"debug-digests"},
             "docs/examples/alerts/README.md": of_tests | {"packages", "metrics", "template", "all-servers"},
             "scenarios/tests/cli.rs": of_tests | {"schemas", "debug-digests", "verdicts"},
             ".ci/outside": of_any_file | {"outside", "crates"},

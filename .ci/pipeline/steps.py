@@ -3,9 +3,9 @@
 from .step import BINARY, Step
 
 MANUAL = ("docs/**/*.md", "docs/*.png", "*.md")
-TESTS = ("sim/tests/**", "protocols/tests/**", "reports/tests/**", "scenarios/tests/**", "scenarios/*/tests/**")
+TESTS = ("sim/tests/**", "protocols/tests/**", "reports/tests/**", "scenarios/tests/**", "scenarios/crates/*/tests/**")
 # Neither the built-in protocols nor a crate without the feature `programs` run this code.
-SUPERVISOR = ("scenarios/guest/src/**", "scenarios/guest/README.md", "scenarios/containers/src/**")
+SUPERVISOR = ("scenarios/crates/guest/src/**", "scenarios/crates/guest/README.md", "scenarios/crates/containers/src/**")
 PROGRAMS = (*SUPERVISOR, "scenarios/src/programs/**", "docs/examples/programs/**")
 
 # The files that only one step executes. Linters and the first tier, which checks their style, read them all.

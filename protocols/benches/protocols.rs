@@ -4,13 +4,13 @@ use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use shaketable_protocols::all;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::protocol::internal::AnyService;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::plan::workload::WORKLOADS;
+use shaketable_sim::protocol::{AnyService, ProtocolType};
+use shaketable_sim::result::Run;
 
 mod plans;
 #[path = "plans/troubled.rs"]

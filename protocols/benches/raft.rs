@@ -4,10 +4,10 @@
 use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::Args;
+use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::plan::{CheckPlan, Plan};
-use shaketable_sim::time::Span;
-use shaketable_sim::workload::WORKLOADS;
 
 #[path = "../../sim/benches/bare/mod.rs"]
 mod bare;

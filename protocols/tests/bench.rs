@@ -1,10 +1,11 @@
 //! A test bench for a single node: a test passes events to it, and checks its effects.
 
-use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
-use shaketable_sim::node::{Command, Ctx, Effect, EffectOf, Node, Observation, Recovered};
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::base::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::{Command, Observation};
+use shaketable_sim::node::{Ctx, Effect, EffectOf, Node, Recovered};
 use shaketable_sim::spec::counter::{Counter, Op, Ret};
-use shaketable_sim::time::{Instant, Span};
 
 /// The node on the bench. It is always the first of its cluster.
 pub(crate) const ME: NodeId = NodeId::at(0);

@@ -3,8 +3,8 @@
 
 use shaketable_protocols::commitment::config::Config;
 use shaketable_protocols::commitment::small::{Small, explore_small};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::explore::{Budget, Limits, Outcome};
-use shaketable_sim::time::Span;
 
 const LIMITS: Limits = Limits { states: 400_000, bytes: 1 << 30 };
 const QUIET: Budget = Budget { timers: 0, crashes: 0, duplicates: 0 };

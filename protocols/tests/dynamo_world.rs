@@ -2,14 +2,15 @@
 //! placement and versions.
 
 use shaketable_protocols::dynamo;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::protocol::internal::AnyService;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Coverage, Run, Verdict};
-use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Coverage, Run};
 
 use crate::scale::scaled;
 

@@ -3,12 +3,12 @@
 
 use shaketable_protocols::paxos;
 use shaketable_protocols::raft;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, judge};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{HistoryCheck, Plan};
-use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::protocol::internal::AnyService;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::protocol::{AnyService, ProtocolType};
+use shaketable_sim::result::Run;
 
 use crate::common::{args, every, plan, run, target};
 use crate::scale::scaled;

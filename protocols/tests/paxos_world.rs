@@ -3,13 +3,13 @@
 
 use shaketable_protocols::paxos;
 use shaketable_protocols::paxos::config::Config;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::{Ppm, Span};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::plan::workload::WORKLOADS;
 
 use crate::common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};
 use crate::scale::scaled;

@@ -4,16 +4,17 @@
 use shaketable_protocols::raft::config::{Config, PARAMS};
 use shaketable_protocols::raft::{self, Raft};
 use shaketable_protocols::tamper::{Setup, Tamper, Tampered};
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::facts::Role;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
-use shaketable_sim::node::{Effect, EffectOf, Role};
+use shaketable_sim::node::{Effect, EffectOf};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::run::Verdict;
+use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::{Ppm, Span};
-use shaketable_sim::workload::WORKLOADS;
 use shaketable_sim::world;
 
 use crate::common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};

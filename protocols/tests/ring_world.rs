@@ -2,16 +2,17 @@
 //! it cannot serve.
 
 use shaketable_protocols::quorum_store;
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::history::Outcome;
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::protocol::internal::AnyService;
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::run::{Coverage, Run, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Coverage, Run};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::spec::history::Outcome;
 
 use crate::scale::scaled;
 

@@ -4,10 +4,10 @@
 #[allow(dead_code)] // Other tests use the rest.
 use shaketable_protocols::raft;
 use shaketable_protocols::shards;
+use shaketable_sim::base::time::Ppm;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Ppm;
 
 use crate::common::{args, every, heal, plan, run, target};
 
@@ -40,7 +40,7 @@ fn one_group_gives_its_clients_what_plain_raft_gives_them() {
             let hosted = run(&shards::descriptor(), &plan, &shards, None, seed);
             assert_eq!(hosted.verdict, plain.verdict, "seed {seed}");
             assert_eq!(hosted.coverage.events, plain.coverage.events, "seed {seed}");
-            let shown = |run: &shaketable_sim::run::Run<_>| format!("{:?}", run.history);
+            let shown = |run: &shaketable_sim::result::Run<_>| format!("{:?}", run.history);
             assert!(shown(&hosted) == shown(&plain), "seed {seed}, {read}");
         }
     }

@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 
 use shaketable_protocols::all;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, DefaultValue, Value};
+use shaketable_sim::plan::swarm::Swarm;
+use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::protocol::internal::AnyService;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::swarm::Swarm;
-use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::protocol::{AnyService, ProtocolType};
+use shaketable_sim::result::Run;
 
 use crate::scale::scaled;
 

@@ -4,7 +4,7 @@
 use shaketable_protocols::synod;
 use shaketable_protocols::synod::small::{Small, explore_small};
 use shaketable_sim::explore::{Budget, Limits, Outcome};
-use shaketable_sim::protocol::internal::Bug;
+use shaketable_sim::protocol::Bug;
 
 const LIMITS: Limits = Limits { states: 200_000, bytes: 1 << 30 };
 const QUIET: Budget = Budget { timers: 0, crashes: 0, duplicates: 0 };

@@ -3,8 +3,8 @@
 //! `collect()` inserts into them one entry at a time, which is quadratic. Collecting into a B-tree
 //! instead would compile a tree and a sort for each entry type.
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::{Map, Set};
 
 pub(crate) trait CollectSorted: Iterator + Sized {
     /// Collects entries into a map. If a key repeats, its last value wins.

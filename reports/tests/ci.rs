@@ -9,8 +9,9 @@ use shaketable_reports::{
     Outcome, Pace, Past, Property, Regressions, Replayed, Seeds, Side, Sought, SplitPoint, Style, Tested, Unmet,
     ci_github,
 };
-use shaketable_sim::run::{Coverage, Verdict};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::result::Coverage;
 
 fn tested(name: &str) -> Tested {
     let coverage = Coverage { completed_ops: 900, events: 48_123, faults: 8, faults_acted: 7, ..Coverage::default() };

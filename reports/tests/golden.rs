@@ -6,8 +6,8 @@ use shaketable_reports::{
     Checklist, Example, Found, Nondeterminism, Notice, Outcome, Pace, Seeds, Side, Sought, SplitPoint, Style, Summary,
     Tested, Unmet,
 };
-use shaketable_sim::run::Coverage;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::result::Coverage;
 
 fn summary(scenarios: Vec<Tested>) -> Summary {
     Summary { version: "0.1.0".to_owned(), scenarios, interrupted: false }

@@ -5,8 +5,8 @@ use shaketable_reports::{
     Case, Checklist, Expects, Faithful, Kept, Matches, Past, Regressions, Replayed, Share, Style, kept_json, kept_text,
     regressions_json,
 };
-use shaketable_sim::run::{Verdict, Violation};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::{Verdict, Violation};
 
 fn fails(property: &str) -> Verdict {
     let story = vec!["n4 became leader of term 7, too.".to_owned()];

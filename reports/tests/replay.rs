@@ -5,8 +5,9 @@ use shaketable_reports::{
     Bar, Expects, Faithful, Judgement, Left, Matches, Part, Past, Replayed, RunSummary, Share, Split, SplitPoint,
     Style, replayed,
 };
-use shaketable_sim::run::{Checkpoint, Verdict, Violation};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::result::Checkpoint;
 
 fn report(replay: &Replayed) -> String {
     replayed(replay, None, &RunSummary::new(None, None), true, Style::Plain)

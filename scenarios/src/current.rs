@@ -15,8 +15,8 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
-use shaketable_sim::tasks::{AsyncNode, Io, Waiting};
-use shaketable_sim::time::Span;
+use shaketable_sim::adapters::tasks::{AsyncNode, Io, Waiting};
+use shaketable_sim::base::time::Span;
 
 thread_local! {
     static IO: RefCell<Option<Rc<dyn Any>>> = const { RefCell::new(None) };
@@ -105,14 +105,13 @@ impl<A: AsyncNode, F: Future> Future for Timeout<A, F> {
 mod tests {
     use std::cell::Cell;
 
-    use shaketable_sim::check::invariant::NoInvariants;
-    use shaketable_sim::id::{Key, OpId};
-    use shaketable_sim::node::{NoMessage, Recovered};
+    use shaketable_sim::adapters::tasks::Tasks;
+    use shaketable_sim::base::id::{Key, OpId};
+    use shaketable_sim::base::rng::{Seed, Stream};
+    use shaketable_sim::node::{NoInvariants, NoMessage, Recovered};
     use shaketable_sim::plan::Plan;
-    use shaketable_sim::rng::{Seed, Stream};
+    use shaketable_sim::plan::workload::Workload;
     use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
-    use shaketable_sim::tasks::Tasks;
-    use shaketable_sim::workload::Workload;
     use shaketable_sim::world;
 
     use super::*;

@@ -150,7 +150,6 @@ mod trace;
 
 pub mod current;
 mod program;
-mod registry;
 #[cfg(feature = "protocols")]
 mod shipped;
 
@@ -168,17 +167,22 @@ mod testing;
 
 pub use program::Program;
 pub use shaketable_entropy::seed_entropy;
-pub use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NoInvariants, Property, Selection};
-pub use shaketable_sim::id::{ClientId, Key, NodeId, OpId, RequestId};
-pub use shaketable_sim::node::{
-    Command, Ctx, Message, Milestone, NoMessage, Node, Observation, Op, Recovered, Ret, Role, Stored,
-};
-pub use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee, Mode, Protocol, Service};
-pub use shaketable_sim::rng::Stream;
+pub use shaketable_sim::adapters::tasks::{AsyncNode, Io, Tasks};
+pub use shaketable_sim::adapters::{replicated_log, tasks};
+pub use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId, RequestId};
+pub use shaketable_sim::base::rng::Stream;
+pub use shaketable_sim::check::invariant::{InvariantViolation, Property, Selection};
+pub use shaketable_sim::facts::view;
+pub use shaketable_sim::facts::{Command, Milestone, Observation, Role};
+pub use shaketable_sim::machine::Stored;
+pub use shaketable_sim::node::groups::Duty;
+pub use shaketable_sim::node::{Ctx, Message, NoMessage, Node, Op, Recovered, Ret};
+pub use shaketable_sim::node::{Excess, Invariants, NoInvariants};
+pub use shaketable_sim::plan::swarm::FaultModel;
+pub use shaketable_sim::protocol::{ExtraFault, Guarantee, Mode, Protocol, Service};
+pub use shaketable_sim::spec::sessions;
 pub use shaketable_sim::spec::{Objects, Spec};
-pub use shaketable_sim::swarm::FaultModel;
-pub use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
-pub use shaketable_sim::{explore, replicated_log, sessions, tasks, view, words};
+pub use shaketable_sim::{explore, words};
 #[cfg(feature = "protocols")]
 pub use shipped::shipped;
 
@@ -186,9 +190,8 @@ pub use shipped::shipped;
 pub mod check {
     /// Invariants: properties that must hold in every state that the nodes reach.
     pub mod invariant {
-        pub use shaketable_sim::check::invariant::{
-            Excess, InvariantViolation, Invariants, NoInvariants, NodeEvent, Now, Property, Selection,
-        };
+        pub use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+        pub use shaketable_sim::node::{Excess, Invariants, NoInvariants};
     }
 }
 
@@ -200,25 +203,26 @@ pub mod faults {
 
     /// The selection of a fault's targets.
     pub mod target {
-        pub use shaketable_sim::faults::target::{ClusterView, NodeView, Target};
+        pub use shaketable_sim::param::target::{ClusterView, NodeView, Target};
     }
 }
 
 /// The operations of clients, with their times and outcomes.
 pub mod history {
-    pub use shaketable_sim::history::{History, Moment, Operation, Outcome};
+    pub use shaketable_sim::spec::history::{History, Moment, Operation, Outcome};
 }
 
 /// The identifiers of nodes, clients, objects and operations.
 pub mod id {
-    pub use shaketable_sim::id::{ClientId, Endpoint, Key, NodeId, OpId, RequestId};
+    pub use shaketable_sim::base::id::{ClientId, Endpoint, Key, NodeId, OpId, RequestId};
 }
 
 /// The types in the handlers of a [`Node`].
 pub mod node {
+    pub use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, Role, VoterSet};
+    pub use shaketable_sim::machine::Stored;
     pub use shaketable_sim::node::{
-        Cluster, Command, Ctx, DiskError, Effect, EffectOf, LeaseReads, Message, Milestone, NoMessage, Node,
-        Observation, Op, Recovered, Ret, Role, Stored, VoterSet,
+        Ctx, DiskError, Effect, EffectOf, LeaseReads, Message, NoMessage, Node, Op, Recovered, Ret,
     };
 }
 
@@ -234,7 +238,7 @@ pub mod plan {
 
 /// Randomness that follows the seed.
 pub mod rng {
-    pub use shaketable_sim::rng::{Delay, Seed, Stream};
+    pub use shaketable_sim::base::rng::{Delay, Seed, Stream};
 }
 
 /// The services that clients use, each with its sequential specification.
@@ -247,15 +251,15 @@ pub mod spec {
 
 /// The declarations that guide generated runs.
 pub mod swarm {
-    pub use shaketable_sim::swarm::{FaultModel, TunableParam};
+    pub use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 }
 
 /// Simulated time, and probabilities.
 pub mod time {
-    pub use shaketable_sim::time::{Instant, Ppm, Span};
+    pub use shaketable_sim::base::time::{Instant, Ppm, Span};
 }
 
 /// Workloads that also choose the times and the nodes of their operations.
 pub mod workload {
-    pub use shaketable_sim::workload::{NextRequest, Workload};
+    pub use shaketable_sim::plan::workload::{NextRequest, Workload};
 }

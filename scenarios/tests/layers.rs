@@ -1,5 +1,5 @@
-//! The modules of the command-line crate, of its `programs` and of the supervisor form layers, and
-//! import only from lower ones.
+//! The modules of the simulator, of the command-line crate, of its `programs` and of the supervisor
+//! form layers, and import only from lower ones.
 #![allow(clippy::disallowed_methods)] // It reads the sources.
 
 use std::fs;
@@ -31,7 +31,12 @@ const LAYERS: &[&str] = &[
     "debug",
     "guard",
     "output",
-    "registry",
+];
+
+/// The modules of the simulator, from top to bottom. Each `mod.rs` says what belongs there.
+const SIMULATOR_LAYERS: &[&str] = &[
+    "lib", "adapters", "protocol", "explore", "world", "node", "trace", "machine", "result", "plan", "faults", "param",
+    "check", "facts", "spec", "base",
 ];
 
 /// The subsystems of `programs`, from top to bottom. Its `mod.rs` describes them.
@@ -64,8 +69,9 @@ struct Layers {
 }
 
 const PROGRAM: Layers = Layers { directory: "src", prefix: "crate::", order: LAYERS };
+const SIMULATOR: Layers = Layers { directory: "../sim/src", prefix: "crate::", order: SIMULATOR_LAYERS };
 const PROGRAMS: Layers = Layers { directory: "src/programs", prefix: "crate::programs::", order: PROGRAM_LAYERS };
-const SUPERVISOR: Layers = Layers { directory: "guest/src/linux", prefix: "crate::linux::", order: SUBSYSTEMS };
+const SUPERVISOR: Layers = Layers { directory: "crates/guest/src/linux", prefix: "crate::linux::", order: SUBSYSTEMS };
 
 /// Returns the path at the start of a text, with its group in braces if it has one.
 fn leading_path(text: &str) -> &str {
@@ -121,7 +127,7 @@ fn files_of(layers: &Layers) -> Vec<(PathBuf, String)> {
 
 #[test]
 fn no_import_points_upwards() {
-    for layers in [PROGRAM, PROGRAMS, SUPERVISOR] {
+    for layers in [SIMULATOR, PROGRAM, PROGRAMS, SUPERVISOR] {
         let files = files_of(&layers);
         let found = files.iter().map(|(file, text)| (file, upward_imports(&layers, file, text)));
         let found: Vec<_> = found.filter(|(_, layers)| !layers.is_empty()).collect();
@@ -145,13 +151,14 @@ fn each_form_of_an_upward_import_is_detected() {
         ("sweep/tally.rs", "fn f() { crate::commands::fresh(1) }", &["commands"]),
         ("sweep/tally.rs", "use super::super::ci;", &["ci"]),
         ("sweep/mod.rs", "#[cfg(test)]\nmod tests;\nuse super::cli::Look;", &["cli"]),
-        ("registry.rs", "use crate::Program;", &["Program"]),
+        ("guard.rs", "use crate::Program;", &["Program"]),
         ("sweep/tally.rs", "use super::counts;\nuse crate::scenario::Scenario;\n/// [crate::cases]", &[]),
         ("sweep/tally.rs", "#[cfg(test)]\nmod tests {\n    use crate::cases;\n}", &[]),
     ];
     for (file, text, expected) in cases {
         assert_eq!(upward_imports(&PROGRAM, Path::new(file), text), expected, "{text}");
     }
+    assert_eq!(upward_imports(&SIMULATOR, Path::new("node/ctx.rs"), "use crate::world::Watch;"), ["world"]);
     let imports = "use crate::linux::kernel::Kernel;\nuse crate::model::file::File;";
     assert_eq!(upward_imports(&SUPERVISOR, Path::new("state/task.rs"), imports), ["kernel"]);
     // A re-export at the root would hide the subsystem that an item comes from.

@@ -172,8 +172,8 @@ fn few_files_import_each_other_in_a_circle() {
         ("protocols", 0),
         ("reports", 4),
         ("scenarios", 2),
-        ("scenarios/histories", 2),
-        ("scenarios/guest", 10),
+        ("scenarios/crates/histories", 2),
+        ("scenarios/crates/guest", 10),
     ] {
         let circles = circles(crate_name);
         let files: usize = circles.iter().map(Vec::len).sum();

@@ -7,7 +7,7 @@ mod streaming;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use crate::common::{self, Output, file, folder, shaketable};
 

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use crate::common::{ROOT, file, folder, shaketable};
 

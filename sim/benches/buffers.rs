@@ -2,15 +2,15 @@
 //! with an explanation.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, ProofResult, check, decide};
-use shaketable_sim::history::Operation;
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::spec::history::Operation;
 use shaketable_sim::spec::queue::{self, Queue};
 use shaketable_sim::spec::set::{self, Set};
 use shaketable_sim::spec::stack::{self, Stack};
 use shaketable_sim::spec::{Objects, Spec};
-use shaketable_sim::time::Ppm;
 
 #[path = "../tests/linearizability/generate.rs"]
 #[allow(dead_code)] // The tests use more of it.

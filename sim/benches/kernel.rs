@@ -4,12 +4,12 @@
 use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use shaketable_sim::check::invariant::NoInvariants;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, Node, Observation, Op, Recovered};
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::Observation;
+use shaketable_sim::node::{Ctx, NoInvariants, Node, Op, Recovered};
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::Span;
 use shaketable_sim::world::run;
 
 mod bare;

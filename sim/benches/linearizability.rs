@@ -2,14 +2,14 @@
 //! textbook's search in the same call.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use shaketable_sim::base::id::OpId;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, check, decide};
-use shaketable_sim::history::Operation;
-use shaketable_sim::id::OpId;
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::Operation;
 use shaketable_sim::spec::kv::{Action, Kv, Op};
 use shaketable_sim::spec::string::{self, Str, Text};
-use shaketable_sim::time::Ppm;
 
 #[path = "../tests/linearizability/generate.rs"]
 #[allow(dead_code)] // The tests use more of it.

@@ -1,11 +1,11 @@
 //! What the check of isolation costs for each transaction of a history.
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
+use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::check::transactions::{
     Assumptions, Key, ListOp, Outcome, Process, RegisterOp, Transaction, TransactionId, Value, check_lists,
     check_registers,
 };
-use shaketable_sim::rng::{Seed, Stream};
 
 /// A kind of history: each client runs one transaction after another, of two to five operations,
 /// half of them reads.

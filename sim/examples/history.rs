@@ -3,7 +3,7 @@
 
 use std::io::{self, BufWriter, Write};
 
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 
 const OPERATIONS: u64 = 1_000_000;
 const REGISTERS: usize = 1_000;

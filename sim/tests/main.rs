@@ -1,7 +1,15 @@
 //! The first tier of integration tests, in one binary so that shared code is compiled and linked
 //! once. Slow tests belong in `acceptance.rs`.
 
-extern crate shaketable_sim as shaketable; // The example that `tasks` includes uses this name.
+// The example that `tasks` includes finds the paths of the public API in this crate.
+extern crate self as shaketable;
+
+use shaketable_sim::base::{id, time};
+use shaketable_sim::{node, spec};
+
+mod check {
+    pub(crate) use shaketable_sim::node as invariant;
+}
 
 #[path = "consistency/quick.rs"]
 mod consistency;

@@ -1,14 +1,14 @@
 //! The memory of the linearizability check: its budget, and little for each operation besides.
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, Reason, check};
-use shaketable_sim::history::Operation;
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::Operation;
 use shaketable_sim::spec::kv::{self, Kv};
 use shaketable_sim::spec::list::{self, List};
 use shaketable_sim::spec::string::{self, Str};
-use shaketable_sim::time::Ppm;
 
 #[path = "linearizability/generate.rs"]
 #[allow(dead_code)] // The other tests use more of it.

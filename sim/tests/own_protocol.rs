@@ -4,16 +4,17 @@
 //! This file is a template: the node, the workload, and a test of a few lines.
 
 use serde::Serialize;
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::base::id::{Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::facts::{Observation, Role};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
-use shaketable_sim::node::{Ctx, Message, Node, Observation, Op, Recovered, Role, Stored};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::{Ctx, Message, NoInvariants, Node, Op, Recovered};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::register::{Action, Op as RegisterOp, Register, Ret};
 use shaketable_sim::spec::{Objects, Spec};
-use shaketable_sim::time::Span;
 use shaketable_sim::world;
 
 /// The nodes that serve reads.

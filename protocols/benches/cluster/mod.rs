@@ -1,12 +1,13 @@
 //! Raft as it is measured, and the bare loop with as many messages.
 
 use shaketable_protocols::raft;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::AnyService;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::plan::workload::WORKLOADS;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 use crate::bare::Bare;
 

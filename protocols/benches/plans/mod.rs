@@ -1,9 +1,9 @@
 //! The world that protocols are measured in: five nodes in memory, with random delays and without
 //! faults.
 
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, NetworkPlan, Plan};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::{Ppm, Span};
 
 const DELAY: Delay = Delay::Uniform(Span::millis(1), Span::millis(10));
 

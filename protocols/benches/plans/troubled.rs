@@ -1,10 +1,10 @@
 //! The same world with faults.
 
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::{Instant, Span};
 
 use crate::plans::plan;
 

@@ -1,9 +1,9 @@
 //! The parameters of `[two-phase]` and `[three-phase]`, and the configuration made from them.
 
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::{Ppm, Span};
 
 use super::rules::{Paper, Rules};
 use crate::shared::params::{error, optional_count, written_count};

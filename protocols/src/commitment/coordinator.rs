@@ -1,8 +1,8 @@
 //! The coordinator: it asks all participants for their votes, decides, and tells them.
 
-use shaketable_sim::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::{any, lists};
 
 use super::rules::Memory;

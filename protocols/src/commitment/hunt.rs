@@ -1,7 +1,7 @@
 //! The modes and conditional guarantees of atomic commitment, for generated runs.
 
-use shaketable_sim::faults::target::Target;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Mode;

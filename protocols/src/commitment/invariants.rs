@@ -4,12 +4,13 @@
 //! The monitor sees what becomes of a transaction on all nodes at once, which no node can. What a
 //! crash takes back before it was durable is no violation, since nobody was told of it.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{ClientId, Key, NodeId, RequestId};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{ClientId, Key, NodeId, RequestId};
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::Span;
+use shaketable_sim::spec::history::History;
 
 use super::AtomicCommit;
 use super::config::Config;
@@ -304,11 +305,12 @@ impl Atomicity {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::id::{ClientId, OpId};
-    use shaketable_sim::node::{Ctx, Effect, EffectOf, Node, Recovered, Stored};
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::id::{ClientId, OpId};
+    use shaketable_sim::base::rng::Seed;
+    use shaketable_sim::base::time::Instant;
+    use shaketable_sim::machine::Stored;
+    use shaketable_sim::node::{Ctx, Effect, EffectOf, Node, Recovered};
     use shaketable_sim::spec::any;
-    use shaketable_sim::time::Instant;
 
     use super::super::types::Record;
     use super::*;

@@ -25,4 +25,4 @@ milestones! {
 }
 
 /// The milestones of two-phase commit.
-pub(super) const TWO_PHASE: &[shaketable_sim::node::Milestone] = &[WAITED, TURNED_AWAY, ALL_PREPARED, IN_DOUBT];
+pub(super) const TWO_PHASE: &[shaketable_sim::facts::Milestone] = &[WAITED, TURNED_AWAY, ALL_PREPARED, IN_DOUBT];

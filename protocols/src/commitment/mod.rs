@@ -54,9 +54,10 @@
 //! Aborts are not logged, so a duplicated request could commit after its coordinator has aborted
 //! and restarted. Both protocols declare connected clients, which rules that out.
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Cluster, Ctx, Milestone, Node, Observation, Recovered, Role, VoterSet};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::facts::{Cluster, Milestone, Observation, Role, VoterSet};
+use shaketable_sim::node::{Ctx, Node, Recovered};
 use shaketable_sim::spec::any::{self, Any};
 
 pub mod bugs;

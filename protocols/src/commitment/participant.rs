@@ -1,8 +1,8 @@
 //! The participant: it locks its lists for a transaction, votes, and carries out the decision.
 
-use shaketable_sim::id::{NodeId, OpId, RequestId};
+use shaketable_sim::base::id::{NodeId, OpId, RequestId};
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::{list, lists};
 
 use super::types::{Age, Decision, News, Record, Standing, Timer, Word};

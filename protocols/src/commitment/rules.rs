@@ -11,7 +11,7 @@
 
 use std::fmt::Debug;
 
-use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{NodeId, RequestId};
 
 pub use crate::shared::locking::{Access, Age};
 

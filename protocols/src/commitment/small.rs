@@ -1,8 +1,8 @@
 //! Bounded models of atomic commitment, to be explored exhaustively: transactions on the lists of
 //! all nodes.
 
+use shaketable_sim::base::id::{Key, NodeId};
 use shaketable_sim::explore::{BoundedModel, Budget, Explored, Limits, explore};
-use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::spec::{any, list, lists};
 
 use super::AtomicCommit;

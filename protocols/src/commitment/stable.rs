@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::{ClientId, OpId, RequestId};
+use shaketable_sim::base::id::{ClientId, OpId, RequestId};
 use shaketable_sim::node::journal::{self, Lost};
 use shaketable_sim::node::{Ctx, Recovered};
 use shaketable_sim::spec::{list, lists};

@@ -1,8 +1,8 @@
 //! The fault models of atomic commitment, and the parameters that a swarm may vary.
 
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::param::{Args, Literal};
-use shaketable_sim::swarm::{FaultModel, TunableParam};
-use shaketable_sim::time::Ppm;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 
 /// Atomic commitment tolerates no lost disk, since each node has lists that no other has; and any
 /// clocks.

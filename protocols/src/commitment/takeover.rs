@@ -1,7 +1,7 @@
 //! What three-phase commit adds: participants know that all have voted yes before any of them is
 //! told to commit, so those that are up can decide without their coordinator.
 
-use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::lists;
 

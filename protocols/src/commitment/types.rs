@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::node::Message;
 use shaketable_sim::spec::{list, lists};
 

@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Effect, EffectOf, Observation};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::facts::Observation;
+use shaketable_sim::node::{Effect, EffectOf};
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::Instant;
 
 use super::Dynamo;
 use super::gossip::{Health, Status};

@@ -21,9 +21,9 @@
 //! accordingly. So gets may miss acknowledged writes, and puts that have missed them create
 //! siblings. No acknowledged write is lost.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 
 use super::membership::{Epoch, Preferences, Ring};

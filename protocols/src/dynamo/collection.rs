@@ -32,9 +32,9 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 pub use super::types::Ticket;

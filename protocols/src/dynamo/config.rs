@@ -1,8 +1,8 @@
 //! The parameters of a scenario's `[dynamo]` table, and the configuration made from them.
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, DefaultValue, Literal, Param, ParamError, Shape, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::Span;
 
 use super::rules::{Paper, Rules};
 use super::under_way;
@@ -200,7 +200,7 @@ pub(super) fn unservable(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamEr
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::rng::Delay;
+    use shaketable_sim::base::rng::Delay;
 
     use super::*;
 

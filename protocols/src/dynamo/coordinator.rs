@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::{Ctx, Op};
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::{Footprint, Spec};
 
 use super::membership::Epoch;

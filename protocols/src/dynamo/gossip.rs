@@ -10,9 +10,9 @@
 //! - Dead nodes are probed as well, since they may come back: only an operator takes a node out of
 //!   the ring (Dynamo §4.8.1). So dead nodes may refute, which in SWIM only suspected ones may.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 pub use super::rules::{Health, Status};

@@ -1,7 +1,7 @@
 //! Hinted handoff (Dynamo §4.6): a node hands over its hints when their owners are back, and
 //! deletes them when they are acknowledged.
 
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

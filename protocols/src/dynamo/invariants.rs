@@ -6,12 +6,13 @@
 //! clients are still active. Owners are those of the last ring.
 
 use crate::shared::nested_map::NestedMap;
-use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{ClientId, Key, NodeId};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{ClientId, Key, NodeId};
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::facts::view::Subject;
+use shaketable_sim::node::{Excess, Invariants};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::Subject;
+use shaketable_sim::spec::history::History;
 
 use super::gossip::Probe;
 use super::membership::{Epoch, Ring};

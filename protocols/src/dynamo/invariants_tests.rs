@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::history::{Moment, Operation, Outcome};
-use shaketable_sim::id::ClientId;
-use shaketable_sim::id::OpId;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{ClientId, OpId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::node::{Ctx, Node, Recovered};
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::rng::Seed;
+use shaketable_sim::spec::history::{Moment, Operation, Outcome};
 use shaketable_sim::spec::register::{Action, Op, Register, Ret};
-use shaketable_sim::time::{Instant, Span};
 
 use super::super::config::{Config, PARAMS};
 use super::super::gossip::{Health, Status};

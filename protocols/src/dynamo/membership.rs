@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 
 use super::config::Config;
 pub use super::rules::Epoch;

@@ -6,9 +6,9 @@
 //! compare the branches below.
 
 use serde::Serialize;
-use shaketable_sim::id::Key;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
 
 use super::rules::Rules;
 use crate::quorum_store::placement::Point;
@@ -143,7 +143,7 @@ impl Tree {
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
 
     use super::super::rules::Paper;
     use super::*;

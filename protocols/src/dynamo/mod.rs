@@ -66,13 +66,13 @@
 //!   is dropped with everything that it asked for (§4.8.1 merges histories of single changes).
 
 use crate::shared::commands::{NEEDS_DISK, UNSUPPORTED};
-use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
-use shaketable_sim::node::{
-    Cluster, Command, Ctx, Milestone, Node, Observation, Op, Recovered, Role, Stored, VoterSet,
-};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::facts::view::View;
+use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, Role, VoterSet};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::{Ctx, Node, Op, Recovered};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::View;
 
 pub mod bugs;
 mod catalogue;

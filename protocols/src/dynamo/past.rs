@@ -5,8 +5,8 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use serde::{Serialize, Serializer};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 
 /// The unique name of a write. Dots are ordered by their counters, so their order never contradicts
 /// causality.

@@ -4,10 +4,10 @@
 
 use std::rc::Rc;
 
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 
 use super::membership::Epoch;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::node::{Recovered, Stored};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::Recovered;
 use shaketable_sim::spec::Data;
 
 use super::config::Config;

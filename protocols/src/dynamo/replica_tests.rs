@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Span;
 
 use super::super::membership::Epoch;
 use super::super::rules::Paper;

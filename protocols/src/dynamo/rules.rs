@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use serde::Serialize;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Set;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Set;
+use shaketable_sim::base::time::Instant;
 
 use super::past::{Dot, Past};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
 use shaketable_sim::node::Message;
 use shaketable_sim::spec::Data;
 

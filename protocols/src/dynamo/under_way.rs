@@ -1,9 +1,9 @@
 //! The longest time that a message is in flight. The grace of tombstones must be longer (see
 //! [`super::collection`]).
 
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::{Ppm, Span};
 
 /// The messages that carry versions. If they arrive too late, they bring back deleted versions.
 const CARRIERS: [&str; 5] = ["Put", "Got", "Repair", "Handoff", "Leaf"];
@@ -40,7 +40,7 @@ fn kept_by(fault: &PlannedFault, plan: &Plan) -> Span {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::rng::Delay;
+    use shaketable_sim::base::rng::Delay;
 
     use super::*;
 

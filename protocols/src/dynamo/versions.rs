@@ -9,9 +9,9 @@
 //! actor and key.
 
 use serde::Serialize;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Span;
 
 pub use super::past::{Actor, Dot, Past};
 use super::rules::Rules;
@@ -129,8 +129,8 @@ impl<V: PartialEq + Default> Version<V> {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::id::NodeId;
-    use shaketable_sim::rng::{Seed, Stream};
+    use shaketable_sim::base::id::NodeId;
+    use shaketable_sim::base::rng::{Seed, Stream};
 
     use super::super::rules::Paper;
     use super::*;

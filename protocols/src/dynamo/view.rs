@@ -1,8 +1,8 @@
 //! The versions of each key and hint, and the ring, for figures.
 
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::facts::view::{Cell, Ring, View};
 use shaketable_sim::spec::{Data, Spec};
-use shaketable_sim::view::{Cell, Ring, View};
 
 use super::Dynamo;
 use super::versions::{Object, Version};

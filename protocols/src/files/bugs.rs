@@ -2,7 +2,7 @@
 //!
 //! A planted bug is one line in the table below. The correct code does not know about any of them.
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::FileSystem;
 use super::rules::{Known, Rules};

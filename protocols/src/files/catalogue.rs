@@ -1,11 +1,12 @@
 //! The entry of the file system in the catalogue of protocols.
 
-use shaketable_sim::node::Milestone;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::Milestone;
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, Guarantee};
-use shaketable_sim::swarm::{FaultModel, TunableParam};
-use shaketable_sim::time::Span;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
+use shaketable_sim::protocol::Guarantee;
 
 use super::bugs::{BUGS, planted};
 use super::hunt;

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::any;
 use shaketable_sim::spec::files::{self, Action, Name};
 

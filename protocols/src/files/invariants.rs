@@ -5,13 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::Span;
+use shaketable_sim::spec::history::History;
 
 use super::names::{Directory, Names, Op};
 use super::server::Server;

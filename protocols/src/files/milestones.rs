@@ -1,6 +1,6 @@
 //! Milestones: internal steps of nodes that a scenario can demand of its runs.
 
-use shaketable_sim::node::Milestone;
+use shaketable_sim::facts::Milestone;
 
 use crate::raft;
 use crate::shared::tables::{joined, milestones};

@@ -19,10 +19,10 @@
 //! The leader never deletes a version that is newer than those it has allocated, because it may
 //! have been deposed, and its successor may have published that version.
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Milestone, VoterSet};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::{Milestone, VoterSet};
 use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::time::Span;
 
 pub mod bugs;
 mod catalogue;

@@ -6,8 +6,8 @@
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::{ClientId, Key, OpId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, Key, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::files::{self, Name};
 

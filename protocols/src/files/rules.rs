@@ -5,7 +5,7 @@
 
 use std::fmt::Debug;
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::types::{Stamp, Version};
 

@@ -3,8 +3,8 @@
 //! It reports changes alone, one report after the other: the leader answers each by asking for the
 //! next. One that knows nothing of the server yet asks for all chunks.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 
 use super::types::{Chunk, Msg, Record, Stamp, Turn, Version};
 use super::{Ctx, Settings, Timer, milestones};

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
 use shaketable_sim::node::Message;
 
 /// The number of a version within its directory. Each is given out once.

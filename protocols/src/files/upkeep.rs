@@ -6,12 +6,13 @@
 //!
 //! A patrol visits only the directories that have changed, or in which the last one found work.
 
-use shaketable_sim::id::{Key, NodeId, RequestId};
-use shaketable_sim::node::{Node, Role};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Node;
 use shaketable_sim::spec::files::Name;
-use shaketable_sim::time::Instant;
 
 use super::front::places;
 use super::names::{Directory, Grant, Op, Step};

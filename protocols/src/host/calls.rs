@@ -1,9 +1,9 @@
 //! Calls of a layer to the groups: who asks what, until the answer has come.
 
-use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
 
 /// The number of a call to a group, unique at its node while that is up.
 pub type Call = u32;

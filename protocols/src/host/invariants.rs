@@ -2,11 +2,11 @@
 
 use std::marker::PhantomData;
 
-use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::Node;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::{Excess, Invariants, Node};
+use shaketable_sim::spec::history::History;
 
 use super::layer::Layer;
 use super::{Acted, Config, Host};

@@ -10,7 +10,8 @@
 use std::fmt::Debug;
 
 use serde::Serialize;
-use shaketable_sim::node::{Recovered, Stored};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::Recovered;
 
 /// What a journal that several groups share must keep apart.
 pub trait Rules: Debug + Sync {

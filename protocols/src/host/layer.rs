@@ -3,12 +3,12 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use shaketable_sim::check::invariant::Invariants;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, Message, Milestone, VoterSet};
-use shaketable_sim::rng::Stream;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::{Milestone, VoterSet};
+use shaketable_sim::node::{Ctx, Invariants, Message};
 use shaketable_sim::spec::{Data, Spec};
-use shaketable_sim::time::{Instant, Span};
 
 pub use super::calls::Call;
 use super::calls::Calls;

@@ -1,7 +1,7 @@
 //! The messages and timers of a host.
 
 use serde::Serialize;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Message;
 
 use super::names;

@@ -5,7 +5,7 @@
 //! the other group may be faulty and know no leader. So a call that keeps timing out is also sent
 //! through each peer in turn. Calls are idempotent, so a relayed copy is just a delayed duplicate.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 
 use super::calls::{Call, MAX_PATIENCE};

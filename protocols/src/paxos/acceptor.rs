@@ -1,6 +1,6 @@
 //! The acceptor: it promises and accepts, and both are durable before it answers (§2.2, §2.5).
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

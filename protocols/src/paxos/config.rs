@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::param::{Args, Param, ParamError};
-use shaketable_sim::time::{Ppm, Span};
 
 use super::configuration::Configurations;
 use super::members::Configuration;

@@ -3,11 +3,11 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
 
 use super::lease::Leased;
 use super::members::Configuration;
@@ -16,7 +16,7 @@ use super::types::{Ballot, HeartbeatRound, Msg, Slot, Timer, Value, Vote};
 use super::{Paxos, Role, milestones};
 use crate::shared::node_set::NodeSet;
 use crate::shared::reads::PendingReads;
-use shaketable_sim::sessions::Known;
+use shaketable_sim::spec::sessions::Known;
 
 /// State of a leader.
 #[derive(Clone, Debug)]

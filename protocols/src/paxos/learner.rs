@@ -3,7 +3,7 @@
 //! Decisions are written to the journal so that a node need not ask for all of them after a
 //! restart. Nothing waits until they are durable: they can be asked for again.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

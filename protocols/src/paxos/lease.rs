@@ -11,9 +11,9 @@
 //! - A node that restarts has forgotten its leader. It keeps the promise as if it had just heard of
 //!   one.
 
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
 
 use super::config::Read;
 pub use super::rules::Lease;

@@ -5,7 +5,7 @@
 
 use std::hash::Hash;
 
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::types::{Slot, Value, Vote};
 

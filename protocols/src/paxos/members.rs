@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::VoterSet;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::VoterSet;
 
 use super::quorums::{Quorums, Sizes};
 use crate::shared::node_set::NodeSet;

@@ -16,9 +16,10 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Ctx, VoterSet};
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::facts::VoterSet;
+use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 
 use super::members::Configuration;

@@ -69,13 +69,12 @@
 //!   ([`Role::Faulty`](NodeRole::Faulty)).
 
 use crate::shared::commands::{NEEDS_EXPIRED_LEASE, NEEDS_FOLLOWER, NEEDS_LEADER, NEEDS_MEMBER};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{
-    Cluster, Command, Ctx, LeaseReads, Milestone, Node, Observation, Op, Recovered, Role as NodeRole, VoterSet,
-};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::facts::view::View;
+use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, Role as NodeRole, VoterSet};
+use shaketable_sim::node::{Ctx, LeaseReads, Node, Op, Recovered};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::view::View;
 
 mod acceptor;
 pub mod bugs;

@@ -1,11 +1,11 @@
 //! The proposer: when a node tries to lead, and phase 1 for all open slots at once (§2.2, §2.4,
 //! §3).
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Span;
 
 use super::config::Elections;
 use super::types::{Ballot, Msg, Slot, Timer, Vote};

@@ -3,10 +3,10 @@
 //!
 //! A round of confirmation is a [`HeartbeatRound`], which heartbeats carry.
 
-use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
 
 use super::leader::Leader;
 use super::members::Configuration;

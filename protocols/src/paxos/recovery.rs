@@ -83,8 +83,8 @@ pub(super) fn journal_of<O: Clone + Hash, P: Clone>(
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::id::NodeId;
-    use shaketable_sim::node::Stored;
+    use shaketable_sim::base::id::NodeId;
+    use shaketable_sim::machine::Stored;
 
     use super::super::rules::Paper;
     use super::super::types::{Round, Value, Vote};

@@ -1,12 +1,12 @@
 //! The replicated state machine: the service, and the configurations that run its slots.
 
-use shaketable_sim::id::OpId;
+use shaketable_sim::base::id::OpId;
 use shaketable_sim::spec::Spec;
 
 use super::configuration::Configurations;
 use super::rules::Rules;
 use super::types::{Piece, PieceOf, Slot, Snapshot, Value};
-use shaketable_sim::sessions::{Applied, Known, Service};
+use shaketable_sim::spec::sessions::{Applied, Known, Service};
 
 /// The state that the decisions have made: it follows from them alone, and so is the same on every
 /// node.
@@ -83,7 +83,7 @@ impl<S: Spec> Replica<S> {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::id::NodeId;
+    use shaketable_sim::base::id::NodeId;
     use shaketable_sim::spec::counter::{Counter, Op};
 
     use super::super::configuration::Configuration;

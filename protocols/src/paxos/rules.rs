@@ -8,8 +8,8 @@
 
 use std::fmt::Debug;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 
 use super::quorums::Quorums;
 use super::types::{Ballot, HeartbeatRound, Slot};

@@ -9,9 +9,9 @@
 //!   same until it has arrived, even if the sender takes newer ones meanwhile.
 //! - If two are outdated on arrival, the sender takes no further one while that node catches up.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 use super::recovery::journal_of;

@@ -1,9 +1,9 @@
 //! The parameters, messages and faults that a swarm may use with Multi-Paxos.
 
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::param::{Args, Literal};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::swarm::{FaultModel, TunableParam};
-use shaketable_sim::time::Ppm;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 
 use super::milestones;
 

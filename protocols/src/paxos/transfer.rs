@@ -7,7 +7,7 @@
 //! - Until the old leader is deposed it continues as before, but without its lease. If its call is
 //!   lost, it stays.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

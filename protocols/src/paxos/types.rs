@@ -6,7 +6,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId, OpId};
+use shaketable_sim::base::id::{Key, NodeId, OpId};
 use shaketable_sim::node::Message;
 use shaketable_sim::spec::{Data, Spec};
 

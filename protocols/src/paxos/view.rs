@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 
+use shaketable_sim::facts::view::{Cell, View};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::{Cell, View};
 
 use super::ledger::Change;
 use super::types::{Ballot, Slot, Value};

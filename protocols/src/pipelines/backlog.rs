@@ -1,6 +1,6 @@
 //! Detects a consumer that has stalled, for the invariants that are checked after the heal.
 
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 /// The position of a consumer, and the end of the records that are available to it.
 #[derive(Clone, Copy, Debug, Default)]

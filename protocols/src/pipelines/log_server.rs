@@ -7,9 +7,9 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 use serde::Serialize;
-use shaketable_sim::id::{ClientId, Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::{Ctx, Node, Recovered};
-use shaketable_sim::sorted::Map;
 
 use super::records::{Batch, MAX_POLL_RECORDS, Offset, Op, Ret, Topic};
 use crate::shared::compaction;

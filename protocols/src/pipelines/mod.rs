@@ -12,13 +12,14 @@
 //! | `log_server` | the node with the input and output of the stream processors |
 //! | `backlog` | detects a consumer that has stalled |
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::check::invariant::InvariantViolation;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Node, VoterSet};
+use shaketable_sim::facts::VoterSet;
+use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, Param, ParamError, Shape};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::{Protocol, ProtocolType, Service};
-use shaketable_sim::time::Span;
 
 use crate::shared::params::error;
 

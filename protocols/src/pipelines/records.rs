@@ -7,7 +7,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Serialize, Serializer};
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 use shaketable_sim::spec::Spec;
 
 /// The position of a record in its partition, from 0.

@@ -1,17 +1,17 @@
 //! The workload on a topic, and a fast path for the check of its histories.
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::Ppm;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::call::Call;
 use shaketable_sim::check::log::{self, Action, Seek};
-use shaketable_sim::history::{History, Operation, Outcome};
-use shaketable_sim::id::{Key, OpId};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, Param, ParamError, Value};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::workload::Workload;
 use shaketable_sim::protocol::Protocol;
-use shaketable_sim::rng::Stream;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Ppm;
-use shaketable_sim::workload::Workload;
+use shaketable_sim::spec::history::{History, Operation, Outcome};
 
 use super::records::{Batch, MAX_POLL_RECORDS, Offset, Op, Ret, Topic};
 use crate::shared::params::{error, optional_count, written_count};
@@ -156,9 +156,9 @@ fn action(operation: &Operation<Topic>) -> Action {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::history::Moment;
-    use shaketable_sim::id::{ClientId, NodeId};
-    use shaketable_sim::time::Instant;
+    use shaketable_sim::base::id::{ClientId, NodeId};
+    use shaketable_sim::base::time::Instant;
+    use shaketable_sim::spec::history::Moment;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! An agent: it publishes and consumes for clients, and keeps nothing on its disk.
 
-use shaketable_sim::id::{NodeId, OpId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::{any, queue};
 
 use super::machine::{Item, Ret, Step, Tag};

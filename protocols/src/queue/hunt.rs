@@ -1,9 +1,9 @@
 //! The modes and conditional guarantees of the queues, for generated runs.
 
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Mode;
-use shaketable_sim::time::Ppm;
 
 pub(super) const MODES: &[Mode] = &[
     Mode::new("redelivery")

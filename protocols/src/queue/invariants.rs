@@ -5,13 +5,14 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
 use shaketable_sim::spec::any::{Any, Op};
+use shaketable_sim::spec::history::{History, Outcome};
 use shaketable_sim::spec::queue;
-use shaketable_sim::time::{Instant, Span};
 
 use super::agent::Agent;
 use super::machine::{Item, State};
@@ -289,9 +290,9 @@ impl Fate {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::history::{Moment, Operation};
-    use shaketable_sim::id::{ClientId, OpId};
+    use shaketable_sim::base::id::{ClientId, OpId};
     use shaketable_sim::spec::any::Ret;
+    use shaketable_sim::spec::history::{Moment, Operation};
 
     use super::*;
 

@@ -15,10 +15,11 @@
 //! 4. A message that comes back too often becomes a *dead letter*.
 
 use serde::Serialize;
-use shaketable_sim::id::{NodeId, OpId, RequestId};
-use shaketable_sim::node::{Message, Milestone, VoterSet};
+use shaketable_sim::base::id::{NodeId, OpId, RequestId};
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::facts::{Milestone, VoterSet};
+use shaketable_sim::node::Message;
 use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::time::{Ppm, Span};
 
 mod agent;
 pub mod bugs;

@@ -2,8 +2,9 @@
 //!
 //! It may be wrong, or deposed. That is safe: the message is then delivered once more.
 
-use shaketable_sim::id::{NodeId, OpId};
-use shaketable_sim::node::{Node, Role};
+use shaketable_sim::base::id::{NodeId, OpId};
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Node;
 
 use super::machine::{State, Step, Tag};
 use super::{Ctx, Settings, milestones};

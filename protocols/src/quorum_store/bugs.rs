@@ -3,8 +3,8 @@
 //!
 //! A planted bug is one line in the table below. The correct code does not know about any of them.
 
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId};
 use shaketable_sim::spec::any::Any;
 
 use super::Store;

@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, DefaultValue, Literal, Param, ParamError, Shape};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::spec::{any, kv};
-use shaketable_sim::time::Span;
 
 use super::placement::jump::Jump;
 use super::placement::rendezvous::Rendezvous;
@@ -148,7 +148,7 @@ impl Layout {
     }
 
     pub(super) fn count_racks<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> usize {
-        shaketable_sim::sorted::Set::from_iter(nodes.into_iter().map(|node| self.rack(*node).0)).len()
+        shaketable_sim::base::sorted::Set::from_iter(nodes.into_iter().map(|node| self.rack(*node).0)).len()
     }
 
     pub(super) fn rack(&self, node: NodeId) -> Rack {

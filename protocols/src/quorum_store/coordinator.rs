@@ -9,9 +9,9 @@
 //!   it reads the key while that attempt finishes, and makes its own only if it still needs one.
 //!   Reads measure the wait in round trips, so it is long enough on links of any latency.
 
-use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::id::{Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::{Map, Set};
 use shaketable_sim::node::{Ctx, Op};
-use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::{Footprint, Spec};
 
 use super::envelope::Envelope;

@@ -10,13 +10,14 @@
 use crate::shared::nested_map::NestedMap;
 use std::collections::BTreeSet;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::facts::view::Subject;
+use shaketable_sim::node::Invariants;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
-use shaketable_sim::view::Subject;
+use shaketable_sim::spec::history::{History, Outcome};
 
 use super::Store;
 use super::key_map::KeyMap;

@@ -1,12 +1,12 @@
 //! Tests of the invariants of the store.
 
-use shaketable_sim::history::{Moment, Operation};
-use shaketable_sim::id::ClientId;
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::node::{Ctx, Node, Recovered};
 use shaketable_sim::param::Args;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::spec::history::{Moment, Operation};
 use shaketable_sim::spec::register::{Action, Op, Register as Spec};
-use shaketable_sim::time::{Instant, Span};
 
 use super::super::config::{Config, PARAMS};
 use super::*;

@@ -1,6 +1,6 @@
 //! A map from keys, whose numbers are small and dense. Its cost does not depend on their count.
 
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 
 #[derive(Clone, Debug)]
 pub(super) struct KeyMap<V> {

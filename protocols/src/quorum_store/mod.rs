@@ -58,9 +58,10 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
-use shaketable_sim::node::{Cluster, Ctx, Node, Observation, Op, Recovered, Role, VoterSet};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::facts::{Cluster, Observation, Role, VoterSet};
+use shaketable_sim::node::{Ctx, Node, Op, Recovered};
 use shaketable_sim::spec::Spec;
 
 pub mod bugs;
@@ -157,7 +158,7 @@ impl<S: Spec> Node for Store<S> {
         vec![("tasks", self.tasks.len().to_string())]
     }
 
-    fn show(&self, view: &mut shaketable_sim::view::View<'_>) {
+    fn show(&self, view: &mut shaketable_sim::facts::view::View<'_>) {
         self.show_keys(view);
     }
 }
@@ -283,9 +284,9 @@ impl<S: Spec> Store<S> {
     }
 }
 
-fn intact<R: Clone>(stored: &shaketable_sim::node::Stored<R>) -> Option<R> {
+fn intact<R: Clone>(stored: &shaketable_sim::machine::Stored<R>) -> Option<R> {
     match stored {
-        shaketable_sim::node::Stored::Intact(record) => Some(record.clone()),
-        shaketable_sim::node::Stored::Damaged => None,
+        shaketable_sim::machine::Stored::Intact(record) => Some(record.clone()),
+        shaketable_sim::machine::Stored::Damaged => None,
     }
 }

@@ -6,8 +6,8 @@ use std::fmt;
 use std::rc::Rc;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::node::VoterSet;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::facts::VoterSet;
 
 use super::config::Config;
 use super::key_map::KeyMap;

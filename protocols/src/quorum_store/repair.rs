@@ -5,10 +5,10 @@
 //! hash over all keys that they share, and if it differs, their tags. A version is distributed as
 //! in a read's write-back: in the attempt that proposed it or, if that was overtaken, in another.
 
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 use super::Store;

@@ -11,9 +11,10 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use crate::shared::nested_map::NestedMap;
 
-use shaketable_sim::id::{ClientId, Key, OpId};
-use shaketable_sim::node::{Recovered, Stored};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, Key, OpId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::Recovered;
 use shaketable_sim::spec::Data;
 
 use super::key_map::KeyMap;
@@ -214,7 +215,7 @@ impl<V: Data + Eq> Replica<V> {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::id::ClientId;
+    use shaketable_sim::base::id::ClientId;
 
     use super::super::rules::Paper;
     use super::super::types::{Call, Version};

@@ -11,8 +11,8 @@
 
 use std::fmt::Debug;
 
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{Key, NodeId, OpId};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{Key, NodeId, OpId};
 
 use super::types::{Ballot, Tag};
 

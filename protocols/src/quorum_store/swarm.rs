@@ -1,9 +1,9 @@
 //! The fault model of the store, and the parameters that a swarm may vary.
 
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::param::{Args, Literal};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::swarm::{FaultModel, TunableParam};
-use shaketable_sim::time::Ppm;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 
 /// The kinds of its messages.
 pub(super) const MESSAGES: &[&str] = &[

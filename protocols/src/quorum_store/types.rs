@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, OpId};
+use shaketable_sim::base::id::{Key, OpId};
 use shaketable_sim::node::Message;
 use shaketable_sim::spec::Data;
 

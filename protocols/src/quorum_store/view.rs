@@ -1,8 +1,8 @@
 //! The newest version of each key, and the ring, for figures.
 
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::facts::view::{Cell, Ring, View};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::{Cell, Ring, View};
 
 use super::Store;
 use super::ownership;

@@ -3,9 +3,9 @@
 //!
 //! A planted bug is one entry in the table below. The correct code does not know of any.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Ppm};
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::{Instant, Ppm};
 
 use super::Raft;
 use super::lease::Lease;

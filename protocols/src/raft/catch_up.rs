@@ -7,8 +7,8 @@
 //! window is *saturated*, and would delay every write until it has received them. If it replicates
 //! hardly faster than the clients write, it may never catch up, so the leader aborts the change.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 
 use super::config::Config;
 use super::progress::Progress;

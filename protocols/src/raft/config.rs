@@ -1,8 +1,8 @@
 //! The parameters in a scenario's `[raft]` table, and the configuration made from them.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::param::{Args, DefaultValue, Param, ParamError, Shape, Value};
-use shaketable_sim::time::{Ppm, Span};
 
 use super::members::Change;
 use super::rules::{Paper, Rules};

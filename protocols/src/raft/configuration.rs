@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::members::Standing;
 pub use super::members::{Change, Configuration, Voters};

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
 
 use super::config::Elections;
 use super::types::{Msg, Record, RequestVote, Term, Timer, Vote};

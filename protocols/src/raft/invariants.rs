@@ -15,14 +15,15 @@
 
 use std::hash::Hash;
 
-use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
 use shaketable_sim::check::leaders::Leaders;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::facts::view::Subject;
+use shaketable_sim::node::{Excess, Invariants};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Span;
-use shaketable_sim::view::Subject;
 
 use super::configuration::Configuration;
 use super::log::Log;

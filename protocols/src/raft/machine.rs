@@ -1,12 +1,12 @@
 //! The replicated state machine: the service, and the configuration that was applied last.
 
-use shaketable_sim::id::OpId;
+use shaketable_sim::base::id::OpId;
 use shaketable_sim::spec::Spec;
 
 use super::members::Configuration;
 use super::rules::Rules;
 use super::types::{LogIndex, Payload, Piece, PieceOf, Shared, Snapshot};
-use shaketable_sim::sessions::{Applied, Known, Service};
+use shaketable_sim::spec::sessions::{Applied, Known, Service};
 
 /// The state that the log has made: it follows from the applied entries alone, and so is the same
 /// on every server.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 /// A configuration: the members of a cluster, as an entry of the log says.
 ///

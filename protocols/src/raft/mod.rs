@@ -68,14 +68,13 @@
 //!   cluster would depend on lagging servers, and aborts one that needs a server which is too slow.
 //! - A leader that has committed its own removal tells another server to stand for election.
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{
-    Cluster, Command, Ctx, Effect, LeaseReads, Milestone, Node, Observation, Op, Recovered, Role as NodeRole, VoterSet,
-};
-use shaketable_sim::sessions::Service;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::facts::view::View;
+use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, Role as NodeRole, VoterSet};
+use shaketable_sim::node::{Ctx, Effect, LeaseReads, Node, Op, Recovered};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::view::View;
+use shaketable_sim::spec::sessions::Service;
 
 pub mod bugs;
 mod catalogue;

@@ -2,7 +2,7 @@
 //!
 //! A round of confirmation is a round of heartbeats.
 
-use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

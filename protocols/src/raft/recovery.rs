@@ -5,7 +5,7 @@
 //! means that votes or acknowledged entries are lost, on which other servers rely: the server takes
 //! no part until it has [rejoined](super::rejoin).
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Recovered;
 
 use super::log::Log;
@@ -97,7 +97,7 @@ pub(super) fn journal_of<O: Clone, P: Clone>(
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::node::Stored;
+    use shaketable_sim::machine::Stored;
 
     use super::super::rules::Paper;
     use super::super::types::{Entry, EntryId, Payload, Shared};

@@ -64,7 +64,7 @@
 //! 7. A promise not to vote for a while (thesis §6.4.1) is older than the loss, and the new server
 //!    counts such a promise from its own beginning.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

@@ -1,6 +1,6 @@
 //! A follower: how it takes entries, acknowledges them and advances its commit index (§5.3).
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

@@ -11,8 +11,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 
 pub use super::members::Standing;
 use super::members::{Change, Voters};

@@ -8,7 +8,7 @@
 //! - If two snapshots are outdated on arrival, the leader takes no further one until that follower
 //!   has caught up. During a membership change, any transfer has that effect.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

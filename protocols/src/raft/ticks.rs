@@ -4,8 +4,8 @@
 //! servers have different phases. A voter may therefore still honour its leader's lease when the
 //! first candidate asks for its vote.
 
-use shaketable_sim::rng::Stream;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Span};
 
 /// A timer of a drifting clock can fire a few nanoseconds early. That still counts as its tick.
 pub(super) const ROUNDING: Span = Span::nanos(100);

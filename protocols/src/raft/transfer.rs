@@ -3,7 +3,7 @@
 //! The leader takes no new requests, brings the server's log up to date, and tells it to stand for
 //! election at once. If the leader still leads an election timeout later, it continues as before.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 

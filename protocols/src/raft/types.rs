@@ -7,10 +7,10 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 
 use serde::Serialize;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{Key, NodeId, OpId};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::rng::Stream;
 use shaketable_sim::node::Message;
-use shaketable_sim::rng::Stream;
 use shaketable_sim::spec::{Data, Spec};
 
 use super::members::Configuration;

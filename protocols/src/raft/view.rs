@@ -1,7 +1,7 @@
 //! The state and the log of a server, for traces and figures.
 
+use shaketable_sim::facts::view::{Cell, View};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::{Cell, View};
 
 use super::Raft;
 use super::types::{Entry, LogIndex, Payload};

@@ -1,10 +1,11 @@
 //! The entry of the registry in the catalogue of protocols.
 
+use shaketable_sim::base::time::Span;
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Literal, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee};
-use shaketable_sim::swarm::{FaultModel, TunableParam};
-use shaketable_sim::time::Span;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
+use shaketable_sim::protocol::{ExtraFault, Guarantee};
 
 use super::bugs::{BUGS, planted};
 use super::hunt;

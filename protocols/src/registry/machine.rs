@@ -6,8 +6,8 @@ use std::borrow::Cow;
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{self, Any};
 

@@ -17,10 +17,10 @@
 //! the lock service. Only the store can reject that late write, by its fencing token. It must also
 //! record the tokens of reads, or the write can land between the next owner's read and write.
 
-use shaketable_sim::id::{Key, NodeId, RequestId};
-use shaketable_sim::node::{Milestone, VoterSet};
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::facts::{Milestone, VoterSet};
 use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::time::{Ppm, Span};
 
 mod agent;
 pub mod bugs;

@@ -3,9 +3,10 @@
 //! Renewals are not in the log. A new leader writes there that it keeps the leases, and from then
 //! on gives each its whole time again (Chubby §2.9).
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Node, Role};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Node;
 
 use super::machine::{Ret, State, Step};
 use super::rules::Standing;

@@ -1,8 +1,8 @@
 //! The store that locks protect: a register for each key, on one disk. It knows nothing of the
 //! registry but that tokens grow (Chubby §2.4).
 
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 
 use super::types::{Msg, Object, Record, Token};
 use super::{Ctx, Recipe, Settings, milestones};

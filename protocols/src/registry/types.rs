@@ -3,12 +3,12 @@
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
+use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::node::Message;
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::time::Instant;
 
 /// The number of a change of the registry: of an entry, a session or a lock.
 pub type Revision = u64;

@@ -2,8 +2,8 @@
 
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 use shaketable_sim::protocol::{ExtraFault, Guarantee};
-use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::bugs::{BUGS, planted};
 use super::{Config, Shards};
@@ -62,7 +62,7 @@ impl Config {
 }
 
 pub(crate) mod swarm {
-    use shaketable_sim::node::Milestone;
+    use shaketable_sim::facts::Milestone;
 
     use crate::host::names;
 

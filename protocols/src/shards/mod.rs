@@ -3,9 +3,10 @@
 //! Each key belongs to one group, which carries out its operations as plain Raft does. The groups
 //! have leaders of their own, so a node that is down stops only those that it led.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Milestone, NoMessage, Node};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::check::invariant::{InvariantViolation, Property};
+use shaketable_sim::facts::Milestone;
+use shaketable_sim::node::{Invariants, NoMessage, Node};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op, Ret};
 

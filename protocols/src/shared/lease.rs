@@ -4,7 +4,7 @@
 //! A lease rests on a bound on clock drift alone. A clock that is set may make a node forget its
 //! promise, so a scenario with leases must not set one.
 
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 
 /// Returns how much of a promise its holder can rely on, if no clock runs faster or slower than
 /// true time by more than `bound`: its own clock may be slow by that, and the promiser's fast by as

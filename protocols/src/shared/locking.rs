@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use shaketable_sim::id::{ClientId, Key, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, Key, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::{list, lists};
 
 /// The lists of a node or a group.

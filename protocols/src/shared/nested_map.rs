@@ -1,7 +1,7 @@
 //! A map with two-part keys, for long sequences that grow at their ends: the versions of each key,
 //! or the operations of each client. It is faster there than a B-tree, and far less code.
 
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sorted::Map;
 
 #[derive(Clone, Debug)]
 pub(crate) struct NestedMap<G, K, V>(Map<G, Map<K, V>>);
@@ -47,7 +47,7 @@ impl<G: Ord + Copy, K: Ord + Copy, V> NestedMap<G, K, V> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 #[derive(Clone, Eq, Default)]
 pub(crate) struct NodeSet {
@@ -86,7 +86,7 @@ impl fmt::Debug for NodeSet {
 mod tests {
     use std::collections::BTreeSet;
 
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
 
     use super::*;
 

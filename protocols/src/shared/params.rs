@@ -1,7 +1,7 @@
 //! Parameters that protocols with a leader have in common, and what is wrong with their values.
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, DefaultValue, Param, ParamError, Shape};
-use shaketable_sim::time::Span;
 
 /// `clock-bound`.
 pub(crate) const CLOCK_BOUND: Param =

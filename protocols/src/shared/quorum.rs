@@ -21,7 +21,7 @@ pub(crate) fn reached(values: impl ExactSizeIterator<Item = u64>, enough: usize)
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
 
     use super::*;
 

@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::id::RequestId;
+use shaketable_sim::base::id::RequestId;
 
 /// A read that waits for a round to be confirmed.
 #[derive(Clone, Debug)]

@@ -3,9 +3,9 @@
 //! If a transfer takes longer than the interval between two snapshots, the entries after the
 //! snapshot are gone when it arrives. The follower then needs another snapshot, and so on for ever.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
 
 /// With very frequent snapshots, a follower may get all its updates from them. The log is not
 /// retained while it lags by fewer entries than this.

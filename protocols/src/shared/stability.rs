@@ -1,8 +1,8 @@
 //! The conditions under which heartbeats keep a leader in place.
 
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::{Ppm, Span};
 
 /// Removes the network's loss and reordering. Returns whether a heartbeat and its response then
 /// always arrive before `timeout`, with one round trip to spare.

@@ -40,11 +40,11 @@ pub(crate) const fn join<T: Copy, const N: usize>(parts: &[&[T]]) -> [T; N] {
 macro_rules! milestones {
     ($($(#[$meta:meta])* $milestone:ident = $name:literal, $doc:literal;)*) => {
         /// All milestones of the protocol.
-        pub(crate) const ALL: &[shaketable_sim::node::Milestone] = &[$($milestone),*];
+        pub(crate) const ALL: &[shaketable_sim::facts::Milestone] = &[$($milestone),*];
 
         $($(#[$meta])*
-        pub(super) const $milestone: shaketable_sim::node::Milestone =
-            shaketable_sim::node::Milestone { name: $name, doc: $doc };)*
+        pub(super) const $milestone: shaketable_sim::facts::Milestone =
+            shaketable_sim::facts::Milestone { name: $name, doc: $doc };)*
     };
 }
 
@@ -55,8 +55,8 @@ macro_rules! bugs {
         pub type Planted = $crate::tamper::Planted<dyn Rules, $node>;
 
         /// All planted bugs of the protocol.
-        pub static BUGS: &[shaketable_sim::protocol::internal::Bug] =
-            &[$(shaketable_sim::protocol::internal::Bug { name: $name, doc: $doc, source: $source, caught_by: $caught_by }),*];
+        pub static BUGS: &[shaketable_sim::protocol::Bug] =
+            &[$(shaketable_sim::protocol::Bug { name: $name, doc: $doc, source: $source, caught_by: $caught_by }),*];
 
         /// Returns how the bug of this name is planted. None if there is no such bug.
         pub fn planted(name: &str) -> Option<Planted> {

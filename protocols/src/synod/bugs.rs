@@ -3,7 +3,7 @@
 //!
 //! A planted bug is one line in the table below. The correct code does not know about any of them.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::{Effect, EffectOf};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;

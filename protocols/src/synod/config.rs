@@ -1,8 +1,8 @@
 //! The parameters of a scenario's `[synod]` table, and the configuration made from them.
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::Span;
 
 use super::rules::{Paper, Rules};
 use crate::shared::params::error;

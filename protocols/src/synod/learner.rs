@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::rules::Rules;
 use super::types::{Ballot, Vote};

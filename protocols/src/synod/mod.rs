@@ -61,10 +61,11 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::{Key, NodeId, RequestId};
-use shaketable_sim::node::{Command, Ctx, Milestone, Node, Observation, Op, Recovered, Role};
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::facts::view::View;
+use shaketable_sim::facts::{Command, Milestone, Observation, Role};
+use shaketable_sim::node::{Ctx, Node, Op, Recovered};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::View;
 
 pub mod acceptor;
 pub mod bugs;

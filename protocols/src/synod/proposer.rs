@@ -1,6 +1,6 @@
 //! The proposer: it finds out which value it must propose, and proposes it (§2.2).
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::rules::Rules;
 use super::types::{Ballot, Vote};

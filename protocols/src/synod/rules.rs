@@ -7,7 +7,7 @@
 
 use std::fmt::Debug;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::types::Ballot;
 

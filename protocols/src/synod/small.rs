@@ -1,12 +1,12 @@
 //! Bounded models of the Synod, to be explored exhaustively: one decree, and a few clients that
 //! propose different values for it.
 
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::explore::{BoundedModel, Budget, Explored, Limits, explore};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::protocol::internal::Bug;
+use shaketable_sim::protocol::Bug;
 use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::spec::consensus;
-use shaketable_sim::time::Span;
 
 use super::Synod;
 use super::bugs::{Planted, planted};

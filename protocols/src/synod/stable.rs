@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Recovered;
-use shaketable_sim::sorted::Map;
 
 use super::Decree;
 use super::acceptor::Acceptor;
@@ -104,8 +104,8 @@ fn read<O: Clone>(records: &[Record<O>], rules: &dyn Rules) -> BTreeMap<Key, Dec
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::id::NodeId;
-    use shaketable_sim::node::Stored;
+    use shaketable_sim::base::id::NodeId;
+    use shaketable_sim::machine::Stored;
 
     use super::super::rules::Paper;
     use super::*;

@@ -1,9 +1,9 @@
 //! The fault model of the Synod, and the parameters that a swarm may vary.
 
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::param::{Args, Literal};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::swarm::{FaultModel, TunableParam};
-use shaketable_sim::time::Ppm;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 
 use super::milestones;
 

@@ -1,8 +1,8 @@
 //! The promise, the accepted value and the decision of each decree, for figures.
 
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::facts::view::{Cell, View};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::{Cell, View};
 
 use super::{Decree, Synod, Touched};
 

@@ -1,10 +1,10 @@
 //! The agent: the node that a client asks carries its transaction through the groups. Any node can
 //! end what an agent has left.
 
-use shaketable_sim::id::{Key, RequestId};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{Key, RequestId};
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::spec::{any, list, lists};
-use shaketable_sim::time::{Instant, Span};
 
 use super::milestones;
 use super::rules::{Age, Rules, Why};

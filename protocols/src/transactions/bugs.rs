@@ -2,7 +2,7 @@
 //!
 //! A planted bug is one line in the table below. The correct code does not know about any of them.
 
-use shaketable_sim::id::RequestId;
+use shaketable_sim::base::id::RequestId;
 
 use super::Transactions;
 use super::rules::{Access, Logged, Rules, Why};

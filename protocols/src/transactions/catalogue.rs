@@ -1,10 +1,10 @@
 //! The entry of transactions over several groups in the catalogue of protocols.
 
-use shaketable_sim::node::Milestone;
+use shaketable_sim::facts::Milestone;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 use shaketable_sim::protocol::{ExtraFault, Guarantee};
-use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::bugs::{BUGS, planted};
 use super::hunt;
@@ -61,7 +61,7 @@ pub fn config(args: &Args) -> Result<Config, Vec<(&'static str, ParamError)>> {
         .iter()
         .filter(|param| param.name != "courtesy")
         .map(own)
-        .filter(|(_, span)| *span == shaketable_sim::time::Span::ZERO);
+        .filter(|(_, span)| *span == shaketable_sim::base::time::Span::ZERO);
     let errors: Vec<_> = zero
         .map(|(name, _)| {
             (

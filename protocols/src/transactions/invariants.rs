@@ -4,13 +4,14 @@
 //! The monitor carries out the log of each group by itself, entry by entry, as soon as a node has
 //! applied it. So it sees each step, also those that a node takes at one blow.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::Span;
+use shaketable_sim::spec::history::History;
 
 use super::store::{Group, Ret, State, Step, Store};
 use super::{Config, Transactions};

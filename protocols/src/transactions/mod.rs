@@ -26,11 +26,12 @@
 //! A transaction that only reads, and in one group, takes no locks: it is a read of that group, and
 //! waits while one of its lists is locked.
 
-use shaketable_sim::id::RequestId;
-use shaketable_sim::node::{Milestone, NoMessage};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::RequestId;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::facts::Milestone;
+use shaketable_sim::node::NoMessage;
 use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::time::Instant;
 
 pub mod agent;
 pub mod bugs;

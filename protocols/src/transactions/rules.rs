@@ -10,7 +10,7 @@
 
 use std::fmt::Debug;
 
-use shaketable_sim::id::RequestId;
+use shaketable_sim::base::id::RequestId;
 
 use crate::raft;
 pub use crate::shared::locking::{Access, Age};

@@ -4,8 +4,8 @@
 
 use std::mem;
 
-use shaketable_sim::id::{ClientId, Key, NodeId, OpId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op};
 

@@ -2,7 +2,8 @@
 //!
 //! A planted bug is one line in the table below. The correct code does not know about any of them.
 
-use shaketable_sim::node::{DiskError, Effect, EffectOf, Observation, Role};
+use shaketable_sim::facts::{Observation, Role};
+use shaketable_sim::node::{DiskError, Effect, EffectOf};
 
 use super::Zab;
 use super::history::Record;

@@ -1,8 +1,9 @@
 //! Zab's entry in the catalogue of protocols.
 
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, Guarantee};
+use shaketable_sim::protocol::Guarantee;
 
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS};
@@ -41,11 +42,11 @@ fn agents(args: &Args, plan: &Plan) -> Agents {
 }
 
 mod swarm {
+    use shaketable_sim::base::time::Ppm;
     use shaketable_sim::param::Args;
     use shaketable_sim::param::Literal::{Count, Text};
     use shaketable_sim::plan::Plan;
-    use shaketable_sim::swarm::{FaultModel, TunableParam};
-    use shaketable_sim::time::Ppm;
+    use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 
     use crate::zab::{messages, milestones};
 

@@ -1,8 +1,8 @@
 //! The parameters of `[zab]`.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::{Args, Param, ParamError};
-use shaketable_sim::time::{Instant, Span};
 
 use super::rules::{Paper, Rules};
 use crate::shared::coordination::Expiry;

@@ -8,9 +8,9 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::Key;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op, Ret, State};
 use shaketable_sim::spec::lists::{self, Lists};
@@ -141,7 +141,7 @@ impl fmt::Debug for Content {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
     use shaketable_sim::spec::list;
 
     use super::*;

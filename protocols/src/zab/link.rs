@@ -5,7 +5,7 @@
 //! close one, and a fault that holds one kind of messages lets others overtake them. So packets
 //! carry the id of their link and a number, and one that is out of turn ends the link.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::Ctx;
 use super::messages::{Frame, Msg, Packet};

@@ -4,7 +4,7 @@ use std::fmt;
 use std::rc::Rc;
 
 use serde::{Serialize, Serializer};
-use shaketable_sim::id::{Key, NodeId, OpId};
+use shaketable_sim::base::id::{Key, NodeId, OpId};
 use shaketable_sim::node::Message;
 use shaketable_sim::spec::any::{Op, Ret};
 

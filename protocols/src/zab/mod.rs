@@ -22,8 +22,9 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{self, Command, DiskError, Milestone, Node, Observation, Recovered, Role, VoterSet};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::facts::{Command, Milestone, Observation, Role, VoterSet};
+use shaketable_sim::node::{self, DiskError, Node, Recovered};
 use shaketable_sim::spec::any::{Any, Op};
 
 mod agent;

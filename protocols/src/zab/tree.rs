@@ -5,8 +5,8 @@ use std::ops::Bound;
 use std::rc::Rc;
 
 use serde::{Serialize, Serializer};
-use shaketable_sim::id::{ClientId, Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Ret};
 

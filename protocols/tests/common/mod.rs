@@ -1,13 +1,14 @@
 //! Plans made in code, from the same tables as scenario files.
 
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::plan::{CLIENTS, ClientPlan, Heal, Plan};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Coverage, Run, Verdict};
-use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::result::{Coverage, Run};
 
 /// Returns a plan without faults, with this number of nodes, duration and workload.
 pub(crate) fn plan(nodes: usize, seconds: u64, workload: &str) -> Plan {

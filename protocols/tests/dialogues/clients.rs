@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, check};
 use shaketable_sim::check::transactions::{self, Level, Verdict, check_lists};
-use shaketable_sim::history::{History, Moment, Operation, Outcome};
-use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
 use shaketable_sim::spec::any::{Any, Op, Ret};
-use shaketable_sim::time::Instant;
+use shaketable_sim::spec::history::{History, Moment, Operation, Outcome};
 
 /// Far above the cost of checking any script's history.
 const BUDGET: Budget = Budget { states: 1_000_000, bytes: 100_000_000 };

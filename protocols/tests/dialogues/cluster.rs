@@ -6,13 +6,13 @@
 use std::collections::VecDeque;
 use std::mem;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, DiskError, Effect, EffectOf, Message};
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, Now};
+use shaketable_sim::node::{Ctx, DiskError, Effect, EffectOf, Invariants, Message};
 use shaketable_sim::spec::any::{Op, Ret};
-use shaketable_sim::time::{Instant, Span};
 
 use crate::dialogues::clients::Clients;
 use crate::dialogues::disk::Disk;

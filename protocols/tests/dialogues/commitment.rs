@@ -10,8 +10,9 @@ use shaketable_protocols::commitment::config::Config;
 use shaketable_protocols::commitment::rules::Rules;
 use shaketable_protocols::commitment::types::{Age, Decision, Msg, Record, Standing, Word};
 use shaketable_protocols::tamper::Planted;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Node, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::{list, lists};
 

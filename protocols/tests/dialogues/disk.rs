@@ -3,7 +3,8 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::node::{Recovered, Stored};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::Recovered;
 
 /// A journal of records `R`, and the effects `E` that wait for its syncs.
 pub(crate) struct Disk<R, E> {

@@ -14,8 +14,8 @@ use shaketable_protocols::dynamo::rules::Rules;
 use shaketable_protocols::dynamo::types::{Hint, Msg, Record};
 use shaketable_protocols::dynamo::versions::{Object, Past};
 use shaketable_protocols::dynamo::{Config, Dynamo};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{Key, NodeId};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, State};
 

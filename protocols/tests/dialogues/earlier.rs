@@ -1,8 +1,8 @@
 //! The earlier events that violations name. Transcripts show each with the state of its node.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::invariant::{ConflictingEvent, Now};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Instant;
 
 use crate::dialogues::play::{Expected, play};
 use crate::dialogues::{Script, scripts};

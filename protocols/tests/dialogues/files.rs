@@ -10,7 +10,7 @@ use shaketable_protocols::files::types::{self, Chunk, Stamp, Version};
 use shaketable_protocols::files::{Config, FileSystem, Part, config};
 use shaketable_protocols::host::Msg;
 use shaketable_protocols::host::journal::Record;
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 

@@ -3,9 +3,9 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::{Map, Set};
 use shaketable_sim::node::Message;
-use shaketable_sim::sorted::{Map, Set};
 
 use crate::dialogues::script::Pick;
 

@@ -11,8 +11,9 @@ use shaketable_protocols::paxos::quorums::Quorums;
 use shaketable_protocols::paxos::rules::Rules;
 use shaketable_protocols::paxos::types::{Ballot, Msg, Record, Round, Slot, Value, Vote};
 use shaketable_protocols::paxos::{Config, Paxos};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Node, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, Op};
 

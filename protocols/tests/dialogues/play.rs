@@ -15,12 +15,11 @@ use shaketable_protocols::shards::Shards;
 use shaketable_protocols::synod::Synod;
 use shaketable_protocols::transactions::Transactions;
 use shaketable_protocols::zab::Zab;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, parse_table};
-use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::protocol::internal::Bug;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::protocol::{Bug, ProtocolType};
 use shaketable_sim::spec::any::Any;
 
 use crate::dialogues::cluster::Cluster;

@@ -11,7 +11,7 @@ use shaketable_protocols::quorum_store::membership::{Layer, RingNode};
 use shaketable_protocols::quorum_store::rules::Rules;
 use shaketable_protocols::quorum_store::types::{Ballot, Msg, Proposal, Record, Tag};
 use shaketable_protocols::tamper::Planted;
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 use shaketable_sim::node::{Message, Node};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::State;

@@ -56,11 +56,11 @@
 use std::fmt::Display;
 use std::str::{FromStr, SplitWhitespace};
 
-use shaketable_sim::id::{ClientId, Key, NodeId};
-use shaketable_sim::node;
+use shaketable_sim::base::id::{ClientId, Key, NodeId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts;
 use shaketable_sim::spec::any::Op;
 use shaketable_sim::spec::{NotAnOperation, consensus, counter, kv, list};
-use shaketable_sim::time::Span;
 
 /// A line of a script that has a command.
 pub(crate) struct Line<'a> {
@@ -94,7 +94,7 @@ pub(crate) enum Command {
     Request(NodeId, Op, ClientId),
     Retry(NodeId, ClientId),
     GiveUp(ClientId),
-    Operate(NodeId, node::Command),
+    Operate(NodeId, facts::Command),
     Show,
     Quiet,
     Repeat(usize, Vec<Command>),
@@ -211,9 +211,9 @@ impl<'a> Words<'a> {
             "request" => Command::Request(self.node()?, self.op()?, self.client()?),
             "retry" => Command::Retry(self.node()?, self.client()?),
             "give-up" => Command::GiveUp(ClientId::at(self.name('c', "a client, as c1")?)),
-            "campaign" => Command::Operate(self.node()?, node::Command::Campaign),
-            "transfer" => Command::Operate(self.node()?, node::Command::Transfer(self.node()?)),
-            "reconfigure" => Command::Operate(self.node()?, node::Command::Reconfigure(self.nodes()?)),
+            "campaign" => Command::Operate(self.node()?, facts::Command::Campaign),
+            "transfer" => Command::Operate(self.node()?, facts::Command::Transfer(self.node()?)),
+            "reconfigure" => Command::Operate(self.node()?, facts::Command::Reconfigure(self.nodes()?)),
             "show" => Command::Show,
             "quiet" => Command::Quiet,
             other => return Err(format!("there is no command `{other}`")),

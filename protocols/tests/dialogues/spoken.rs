@@ -1,7 +1,7 @@
 //! What a protocol has to provide for dialogues, and how effects are written.
 
 use shaketable_protocols::tamper::Tamper;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::{Effect, EffectOf, Message, Node};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, State};

@@ -10,8 +10,9 @@ use shaketable_protocols::synod::proposer::Attempt;
 use shaketable_protocols::synod::rules::Rules;
 use shaketable_protocols::synod::types::{Ballot, Msg, Record, Vote, Word};
 use shaketable_protocols::synod::{Config, Decree, Synod};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Node, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, Op};
 

@@ -1,10 +1,10 @@
 //! Live §5.2: leases, which let a leader answer reads without asking other nodes.
 
 use shaketable_protocols::paxos::types::{Msg, Slot, Timer};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Command, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::facts::{Command, Role};
 use shaketable_sim::param::Value as Setting;
-use shaketable_sim::time::{Ppm, Span};
 
 use crate::paxos_paper::node::{Bench, Done, Start, ballot, heartbeat, prepare, promise};
 

@@ -5,8 +5,10 @@ use shaketable_protocols::paxos::types::{
     Ballot, HeartbeatRound, Msg, MsgOf, Record, RecordOf, Round, Slot, Timer, Value, Vote,
 };
 use shaketable_protocols::paxos::{self, Config, Paxos};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::node::{Recovered, Role, Stored};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::facts::Role;
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::Recovered;
 use shaketable_sim::param::{Args, Value as Setting};
 use shaketable_sim::spec::counter::{Action, Counter, Op};
 

@@ -1,9 +1,9 @@
 //! §2.4: progress needs a single proposer that no other one disturbs.
 
 use shaketable_protocols::paxos::types::{Msg, Timer};
-use shaketable_sim::node::{Command, Role};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::{Command, Role};
 use shaketable_sim::param::Value as Setting;
-use shaketable_sim::time::Span;
 
 use crate::paxos_paper::node::{Done, ME, Start, ballot, heartbeat};
 
@@ -58,7 +58,7 @@ fn a_leader_that_no_quorum_answers_for_an_election_timeout_resigns() {
 fn a_leader_that_is_told_to_hand_over_calls_its_successor_and_goes_on_until_it_is_deposed() {
     let mut leader = Start::default().lead_free();
     let own = leader.promised();
-    let successor = shaketable_sim::id::NodeId::at(3);
+    let successor = shaketable_sim::base::id::NodeId::at(3);
     assert_eq!(leader.command(&Command::Transfer(ME)).sent(), [], "not to itself");
     assert_eq!(leader.command(&Command::Transfer(successor)).sent(), [(3, Msg::TakeOver(own))]);
     assert_eq!(leader.observe().role, Role::Leader);

@@ -1,7 +1,7 @@
 //! §2.2: the requests and the proposals of proposers.
 
 use shaketable_protocols::paxos::types::{Msg, Value};
-use shaketable_sim::node::Role;
+use shaketable_sim::facts::Role;
 use shaketable_sim::param::Value as Setting;
 
 use crate::paxos_paper::node::{Start, addition, ballot, has_accepted, prepare, promise, vote};

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use shaketable_protocols::paxos::configuration::Configuration;
 use shaketable_protocols::paxos::quorums::Sizes;
 use shaketable_protocols::paxos::types::{Ballot, HeartbeatRound, Msg, Timer, Value};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Command, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::{Command, Role};
 use shaketable_sim::param::Value as Setting;
 use shaketable_sim::spec::counter::Op;
 

@@ -2,8 +2,8 @@
 //! snapshot replaces the deleted slots.
 
 use shaketable_protocols::paxos::types::{Msg, Part, PieceOf, Received, Record, Slot, Timer};
-use shaketable_sim::id::Key;
-use shaketable_sim::node::Role;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::facts::Role;
 use shaketable_sim::param::Value as Setting;
 use shaketable_sim::spec::counter::Counter;
 

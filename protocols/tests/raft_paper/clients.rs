@@ -2,8 +2,9 @@
 
 use shaketable_protocols::raft::rules::Rules;
 use shaketable_protocols::raft::types::{Entries, Msg, Term, Timer};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Effect, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Effect;
 use shaketable_sim::spec::counter::Action;
 
 use crate::raft_paper::server::{

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use shaketable_protocols::raft::types::{Msg, Outcome, Timer};
-use shaketable_sim::node::{Effect, Role};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Effect;
 
 use crate::raft_paper::server::{Start, append, appended, ballot, entries, id, vote};
 

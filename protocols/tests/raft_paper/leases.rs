@@ -1,9 +1,9 @@
 //! Leader leases (thesis §6.4.1).
 
 use shaketable_protocols::raft::types::{Msg, Outcome, RequestVote, Timer};
-use shaketable_sim::node::{Command, Role};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::{Command, Role};
 use shaketable_sim::spec::counter::Action;
-use shaketable_sim::time::Span;
 
 use crate::raft_paper::server::{Server, Start, append, appended, ballot, entries, id, matched, vote};
 
@@ -58,7 +58,7 @@ fn a_lease_counts_from_the_sending_of_what_was_confirmed_and_not_from_the_arriva
 fn a_leader_that_has_called_a_server_to_stand_never_reads_by_its_lease_again() {
     let mut server = leader();
     confirm(&mut server, 1);
-    server.command(&Command::Transfer(shaketable_sim::id::NodeId::at(1)));
+    server.command(&Command::Transfer(shaketable_sim::base::id::NodeId::at(1)));
     server.timer(Timer::Transfer);
     assert_eq!(reads(&mut server), []);
     assert_eq!(server.hears(2, appended(2, 2, matched(1))).answers(), [Some(0)], "a confirmed round still answers it");

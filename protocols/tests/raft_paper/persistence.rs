@@ -1,8 +1,10 @@
 //! What must be on stable storage, and when.
 
 use shaketable_protocols::raft::types::{Entries, LogIndex, Msg, Record, Term, Timer};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Effect, Message, Recovered, Role, Stored};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::Role;
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::{Effect, Message, Recovered};
 use shaketable_sim::spec::counter::Action;
 
 use crate::raft_paper::server::{Start, append, appended, ballot, entries, id, matched, vote};

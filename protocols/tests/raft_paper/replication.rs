@@ -1,7 +1,7 @@
 //! The log: which entries followers take, which ones leaders send, and which ones are committed.
 
 use shaketable_protocols::raft::types::{AppendEntries, LogIndex, Msg, Outcome, Payload, Timer};
-use shaketable_sim::node::Role;
+use shaketable_sim::facts::Role;
 use shaketable_sim::spec::counter::{Action, Op};
 
 use crate::raft_paper::server::{

@@ -6,8 +6,10 @@ use shaketable_protocols::raft::types::{
     RecordOf, RequestVote, Round, Snapshot, Term, Timer, Vote,
 };
 use shaketable_protocols::raft::{self, Config, Raft};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::node::{EffectOf, Recovered, Role, Stored};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::facts::Role;
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::{EffectOf, Recovered};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::spec::counter::{Action, Counter, Op};
 

@@ -4,8 +4,9 @@
 use shaketable_protocols::raft::types::{
     Entries, EntryId, InstallSnapshot, Msg, Outcome, Piece, PieceOf, Record, Round, Shared, Term, Timer,
 };
-use shaketable_sim::id::Key;
-use shaketable_sim::node::{Recovered, Stored};
+use shaketable_sim::base::id::Key;
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::Recovered;
 use shaketable_sim::spec::counter::{Action, Counter, Ret};
 
 use crate::raft_paper::server::{

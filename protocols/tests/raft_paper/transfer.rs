@@ -1,8 +1,8 @@
 //! Leadership transfer (thesis §3.10), and the operator's commands.
 
 use shaketable_protocols::raft::types::{Msg, Term, Timer};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Command, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::{Command, Role};
 use shaketable_sim::spec::counter::Action;
 
 use crate::raft_paper::server::{Message, Start, append, appended, entries, id, matched};

@@ -1,6 +1,6 @@
 //! One piece of data on all nodes, such as an index or a key, and its changes over time.
 
-use shaketable_sim::view::Ring;
+use shaketable_sim::facts::view::Ring;
 
 use super::Failure;
 use crate::recording::data::{Cell, Edit};

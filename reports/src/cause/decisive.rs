@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::node::groups::ends_processes;
 
 use super::{Failure, Weight, effects};
 use crate::recording::{Band, Change, Down, Fate, LaneAt, LaneKind, Operation, Part, Place, Recording, Stop};

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::iter::successors;
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Instant;
 
 use super::decisive::{before_violation, stops};
 use super::{Failure, faults, senders};

@@ -3,8 +3,8 @@
 //! An invariant can name its [`Subject`]. Otherwise it is the key or the log entry of the
 //! violation's operations, or else the data that the violating events changed.
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::view::Subject;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::facts::view::Subject;
 
 use super::Failure;
 use super::column::{Column, Content, Held, Transition, content};

@@ -1,10 +1,11 @@
 //! Labels of faults: the target, and the other arguments with their keys, without defaults.
 
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
+use shaketable_sim::faults::protocols::PROTOCOL_FAULTS;
 use shaketable_sim::faults::{FAULTS, FaultType};
 use shaketable_sim::param::Args;
-use shaketable_sim::protocol::internal::{HOSTED_FAULTS, PROTOCOL_FAULTS};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::{Instant, Span};
 use toml::de::DeValue;
 
 use super::rounded;

@@ -2,7 +2,7 @@
 //! page draw the same [`Figure`].
 
 use serde::Serialize;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::column::{Column, Content, Held, Transition, synced_until};
 use super::contents::cut;

@@ -1,7 +1,7 @@
 //! Divides the history of a violation into a few frames, each with one sentence.
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Instant;
 
 use super::column::{Column, Transition};
 use super::decisive::reads;

@@ -7,8 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::{FULL, Failure, notes};
 use crate::recording::{LaneAt, Place};

@@ -44,7 +44,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use crate::recording::data::ClusterData;
 use crate::recording::{Band, Down, Event, LaneAt, Operation, Origin, Place, Recording, Violation};
@@ -299,7 +299,7 @@ pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
             step.1 = why;
         }
     }
-    let mut lanes = shaketable_sim::sorted::Set::new();
+    let mut lanes = shaketable_sim::base::sorted::Set::new();
     // A fault on a large cluster is drawn only on the lanes that other rows need.
     for lane in rows.iter().filter(|row| row.on.len() <= MAX_TARGETS).flat_map(|row| row.on.iter().chain(&row.from)) {
         lanes.insert(*lane);

@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::decisive::{Chosen, Reason};
 use super::information::{Information, begin, lasts};

@@ -1,7 +1,7 @@
 //! Describes an event of the slice: what happened, and its effects.
 
 use serde_json::Value;
-use shaketable_sim::text::first_items;
+use shaketable_sim::base::text::first_items;
 
 use super::contents::{REPLICATION, body, cut, label, log_line, record};
 use super::{Failure, Mark, Row, effects, faults, notes, rounded};

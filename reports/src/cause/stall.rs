@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::view::Subject;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::facts::view::Subject;
 
 use super::column::Column;
 use super::decisive::{Chosen, Reason, add, elects, reads};

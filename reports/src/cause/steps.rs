@@ -1,6 +1,6 @@
 //! Numbers the decisive events, and says why each is decisive.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::contents::{body, cut, record};
 use super::decisive::{Chosen, Reason, unsynced};

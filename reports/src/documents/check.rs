@@ -1,6 +1,6 @@
 //! The full report of `check`.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use crate::Exit;
 use crate::documents::format::{Cell, Details, Document, Part, Section, Table, details_that_fit};

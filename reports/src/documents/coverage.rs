@@ -3,9 +3,9 @@
 
 use std::borrow::Cow;
 
-use shaketable_sim::run::{Coverage, FaultCounts};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::result::{Coverage, FaultCounts};
 
 use crate::documents::format::{Cell, Part, Section, Table};
 use crate::text::{Tint, grouped};

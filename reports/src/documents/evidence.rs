@@ -1,6 +1,6 @@
 //! The section on what was tested, and what was not.
 
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 
 use crate::documents::format::{Cell, Part, Section, Table};
 use crate::results::evidence::Evidence;

@@ -1,6 +1,6 @@
 //! The full report of `hunt`.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::coverage::exercised;
 use super::triage;
@@ -17,7 +17,7 @@ impl Hunted {
     pub fn document(&self, triage: Option<&Triage>) -> Document {
         let (tint, found) = sentence(self);
         let simulated =
-            self.grounds.iter().fold(shaketable_sim::time::Span::ZERO, |sum, scenario| sum + scenario.simulated);
+            self.grounds.iter().fold(shaketable_sim::base::time::Span::ZERO, |sum, scenario| sum + scenario.simulated);
         let fact = |name: &str, text: String| (name.to_owned(), text);
         let mut facts = vec![
             fact("runs", runs(self)),

@@ -1,6 +1,6 @@
 //! The kill matrix as a full report, and as a table in Markdown.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use crate::documents::format::{Bar, Cell, Document, Part, Section, Table, logarithm, markdown_rows};
 use crate::results::kill_matrix::{Matrix, Power};

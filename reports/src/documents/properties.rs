@@ -1,6 +1,6 @@
 //! The section about the properties that programs report.
 
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 
 use crate::documents::format::{Cell, Part, Section, Table};
 use crate::results::properties::by_severity;

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::{Map, Set};
 
 use super::coverage::exercised;
 use super::timeline::with_timelines;

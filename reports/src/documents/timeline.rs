@@ -3,8 +3,8 @@
 //! A summary may be merged from shards, and so holds only the text of each violation and no trace.
 //! The times are therefore read from that text. Lines without a time are left out.
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::{Instant, Span};
 
 use crate::cause::faults::built_in;
 use crate::documents::format::{Interval, Kind, Part, Timeline};

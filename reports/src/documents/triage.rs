@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
 
 use crate::documents::format::{Axis, Cell, Part, Plot, Section, Series, Table};
 use crate::results::checks::{Check, CheckResult};

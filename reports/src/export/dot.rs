@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sorted::Map;
 
 use super::view::{View, short};
 use crate::recording::{Event, LaneAt, LaneKind, Place, Recording};

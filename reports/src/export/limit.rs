@@ -1,6 +1,6 @@
 //! How much of a run the programs that draw exports can take, and which part they get.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::mermaid::render;
 use super::view::View;

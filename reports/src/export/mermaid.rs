@@ -4,7 +4,7 @@
 
 use std::fmt::Write;
 
-use shaketable_sim::sorted::Set;
+use shaketable_sim::base::sorted::Set;
 
 use super::view::{View, short};
 use crate::recording::{Event, LaneAt, LaneKind, Place, Recording};

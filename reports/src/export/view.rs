@@ -1,7 +1,7 @@
 //! The selected events, and what all formats need to know about them.
 
 use serde_json::Value;
-use shaketable_sim::text::truncate;
+use shaketable_sim::base::text::truncate;
 use shaketable_sim::trace::json::{self, Object};
 
 use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Origin, Place, Recording, Violation};

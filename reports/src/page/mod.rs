@@ -16,7 +16,7 @@ mod traffic;
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use crate::recording::{Place, Recording};
 use crate::results::diff::Difference;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use shaketable_sim::facts::view::{self, Ring, Update};
 use shaketable_sim::trace::json;
-use shaketable_sim::view::{self, Ring, Update};
 
 use super::{Name, Place, Table};
 

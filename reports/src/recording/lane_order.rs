@@ -1,6 +1,6 @@
 //! The order of lanes: nodes, clients, the world.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::{LaneAt, Recording};
 

@@ -42,9 +42,9 @@ pub(crate) use window::Omitted;
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
-use shaketable_sim::protocol::internal::Availability;
-use shaketable_sim::time::Instant;
-use shaketable_sim::view::Subject;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::facts::view::Subject;
+use shaketable_sim::result::availability::Availability;
 
 use crate::traffic::Traffic;
 use data::ClusterData;

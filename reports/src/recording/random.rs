@@ -1,7 +1,7 @@
 //! For tests: small random runs with everything that can occur in a trace.
 
 use serde_json::{Value, json};
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::base::rng::{Seed, Stream};
 
 use super::{Reader, Recording};
 

@@ -6,9 +6,9 @@ use std::error;
 use std::fmt;
 
 use serde_json::{Map, Value};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::sorted;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::sorted;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::trace::json::{self, Object};
 
 use super::routine::{CauseState, effects, is_routine};

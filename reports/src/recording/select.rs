@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::{Event, LaneAt, LaneKind, Name, Place, Recording, Slice};
 

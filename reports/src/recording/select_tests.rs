@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::*;
 use crate::scale::scaled;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use petgraph::Direction;
 use petgraph::graph::{DiGraph, NodeIndex};
-use shaketable_sim::sorted::Set;
+use shaketable_sim::base::sorted::Set;
 
 use super::{LaneAt, LaneKind, Place, Recording};
 use crate::collect::CollectSorted;

@@ -1,7 +1,7 @@
 //! Times that faults were active, and that processes were down or paused.
 
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
 
 use super::{LaneAt, Place};
 

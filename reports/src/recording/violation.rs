@@ -1,7 +1,7 @@
 //! Which operations and which event a violation is about.
 
 use serde_json::{Map, Value};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::{Event, Operation, Part, Place, Recording};
 use crate::collect::CollectSorted;

@@ -5,7 +5,7 @@
 //! that one and draw new randomness from there on.
 
 use serde_json::{Value, json};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use crate::Exit;
 
@@ -40,7 +40,7 @@ impl Point {
     ///
     /// ```
     /// use shaketable_reports::Point;
-    /// use shaketable_sim::time::Instant;
+    /// use shaketable_sim::base::time::Instant;
     /// let point = Point { event: 7, at: Instant::ZERO, failing: 50, undecided: 0, of: 100 };
     /// assert_eq!(point.interval(), (403, 597));
     /// ```

@@ -4,11 +4,11 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::plan::expect::{BOUNDS, SHARE};
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
-use shaketable_sim::protocol::internal::Outage;
-use shaketable_sim::run::Coverage;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::availability::Outage;
 
 use super::service::Configuration;
 use super::statistics::Statistics;

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{Figure, Figures, Scope, Unit, position};
+use shaketable_sim::plan::figure::{Figure, Scope, Unit};
+use shaketable_sim::result::figures::{Figures, position};
 
 use super::histogram::Histogram;
 

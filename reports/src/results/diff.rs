@@ -6,7 +6,7 @@
 //!   For the rest of the run, only [outcomes](Later) are compared.
 
 use serde_json::Value;
-use shaketable_sim::text::and_more;
+use shaketable_sim::base::text::and_more;
 
 use crate::recording::{Change, Event, Place, Recording};
 use crate::results::divergence::{Later, later};

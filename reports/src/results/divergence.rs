@@ -3,10 +3,10 @@
 //! The first difference is often a message that arrives a little earlier. What matters is what
 //! follows from it: other faults, other leaders, other answers to clients.
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::text::first_items;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::text::first_items;
+use shaketable_sim::base::time::Instant;
 
 use crate::recording::{Fate, LaneAt, Operation, Place, Recording};
 use crate::text::event_text::event_sentence;

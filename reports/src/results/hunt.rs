@@ -1,10 +1,10 @@
 //! The result of `hunt`.
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::run::Coverage;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::result::{Facts, combine, judge};
 
 use super::evidence::{Evidence, UNFINISHED_LIST};

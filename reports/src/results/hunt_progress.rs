@@ -1,7 +1,7 @@
 //! What a hunt has tried so far, and at which cost.
 
 use serde_json::{Value, json};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::hunt::Hunted;
 use crate::text::grouped;

@@ -67,7 +67,7 @@
 //! read JSON numbers as floats. The order of keys is always the same.
 
 use serde_json::{Map, Value, json as value};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 
 use super::checks::Checklist;
 use super::evidence::Evidence;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use shaketable_sim::text::truncate;
+use shaketable_sim::base::text::truncate;
 
 /// Maximum length of a value, in characters.
 const LONGEST: usize = 60;

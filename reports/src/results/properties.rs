@@ -3,9 +3,9 @@
 //! All output formats and the exit code take them from [`PropertyResult::of`], so they agree.
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{PropertyKind, PropertySummary};
-use shaketable_sim::run::Coverage;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::properties::{PropertyKind, PropertySummary};
 
 /// The result of a property in some runs, from the least to the most serious.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

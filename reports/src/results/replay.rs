@@ -1,8 +1,9 @@
 //! The result of `replay`: one run, and how it compares with the recorded one.
 
 use serde_json::{Value, json};
-use shaketable_sim::run::{Checkpoint, Verdict};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::result::Checkpoint;
 use shaketable_verdicts::result::{CaseReplay, Comparison, Facts, RunVerdict, judge};
 
 use super::nondeterminism::Split;

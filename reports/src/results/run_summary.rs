@@ -2,10 +2,12 @@
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{Availability, DroppedCommand, PERCENTILES, Successes, brief};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::plan::figure::PERCENTILES;
+use shaketable_sim::result::DroppedCommand;
+use shaketable_sim::result::availability::{Availability, Successes, brief};
 
 use crate::cause::{faults, rounded};
 use crate::recording::{Change, LaneAt, Place, Recording};

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-pub(crate) use shaketable_sim::protocol::internal::ratio;
-use shaketable_sim::protocol::internal::{Figures, RunSample};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::availability::RunSample;
+use shaketable_sim::result::figures::Figures;
+pub(crate) use shaketable_sim::result::figures::ratio;
 
 use super::columns::{self, Column, Distribution};
 use super::histogram::Histogram;

@@ -1,8 +1,8 @@
 //! The result of `shrink`: a failing case that was made smaller.
 
 use serde_json::{Value, json};
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
 
 use crate::Exit;
 

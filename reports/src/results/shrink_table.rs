@@ -1,8 +1,8 @@
 //! How small the failures become that a search has found.
 
 use serde_json::{Value, json};
-use shaketable_sim::sort::{CompactSort, percentile};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::sort::{CompactSort, percentile};
+use shaketable_sim::base::time::Span;
 
 use super::shrink::{Shrunk, shrunk_json};
 

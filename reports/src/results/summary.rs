@@ -1,10 +1,10 @@
 //! The result of a sweep: scenarios that ran with many seeds each.
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::protocol::internal::Abort;
-use shaketable_sim::run::Coverage;
-use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::view::Subject;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Abort;
+use shaketable_sim::facts::view::Subject;
+use shaketable_sim::result::Coverage;
 pub use shaketable_verdicts::result::Outcome;
 use shaketable_verdicts::result::combine;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 
 use super::checks::{Check, CheckResult};
 use crate::stored::triage::lacks_cause;

@@ -38,7 +38,7 @@ pub fn implied_checks<'a>(
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::view::Subject;
+    use shaketable_sim::facts::view::Subject;
 
     use crate::recording::Reader;
 

@@ -1,7 +1,7 @@
 //! A violation in a trace or a shard, whose subject was once a line of its story.
 
 use serde_json::{Value, json};
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 /// Moves the line with the subject from the `story` of a violation to its key `subject`.
 pub fn upgrade_violation(violation: &mut Value) {

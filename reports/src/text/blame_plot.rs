@@ -2,7 +2,7 @@
 
 use std::iter;
 
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use crate::program::line_width;
 use crate::results::blame::{Blamed, Onset, Point};

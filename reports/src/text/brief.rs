@@ -1,7 +1,7 @@
 //! The result of a sweep over many scenarios for a terminal: one line for each folder, and details
 //! only where something is wrong.
 
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sorted::Map;
 
 use crate::program::without_settings;
 use crate::results::checks::Checklist;

@@ -1,7 +1,7 @@
 //! Events in words: describes a line of a trace.
 
 use serde_json::Value;
-use shaketable_sim::text::{and_more, first_chars};
+use shaketable_sim::base::text::{and_more, first_chars};
 
 use crate::cause::faults::without_defaults;
 use crate::recording::routine::is_log_record;

@@ -1,6 +1,6 @@
 //! The closing lines on what was tested, and what was not.
 
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 
 use super::cells::labelled;
 use crate::results::checks::Checklist;

@@ -1,13 +1,13 @@
 //! Failures of a sweep, as blocks: a title, the details, and last the command that reproduces it.
 
+use shaketable_sim::check::Abort;
 use shaketable_sim::plan::expect::SHARE;
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::Abort;
 
 use crate::program::command;
-use shaketable_sim::run::Obstacle;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::result::Obstacle;
 
 use crate::results::evidence::Evidence;
 use crate::results::properties::is_missed;

@@ -7,7 +7,7 @@
 pub(crate) mod closing;
 pub(crate) mod finding;
 
-use shaketable_sim::protocol::internal::TO_REVIEW;
+use shaketable_sim::result::remark::TO_REVIEW;
 
 use super::cells::labelled;
 use super::needed_faults::MAX_UNTESTED;

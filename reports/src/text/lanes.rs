@@ -2,7 +2,7 @@
 //!
 //! The order of events is exact. Distances mean nothing: a bar is as long as its label needs.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use crate::text::{Style, Tint, width, wrapped};
 

@@ -1,7 +1,7 @@
 //! The table of the properties that programs report.
 
-use shaketable_sim::protocol::internal::PropertySummary;
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::properties::PropertySummary;
 
 use crate::results::evidence::Evidence;
 use crate::results::properties::{PropertyResult, by_severity, kind_name};

@@ -1,7 +1,7 @@
 //! The result of `regress` for a terminal.
 
-use shaketable_sim::run::Verdict;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::check::Verdict;
 
 use super::replay::{faithfulness, sentence};
 use super::report_block::Block;

@@ -1,7 +1,8 @@
 //! The result of `replay` for a terminal.
 
-use shaketable_sim::run::{Checkpoint, Verdict};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::result::Checkpoint;
 
 use super::cause::key_events;
 use super::lanes::{Bar, Lanes, lanes};

@@ -1,7 +1,7 @@
 //! The table of the service that clients received, with one row for each configuration.
 
-use shaketable_sim::protocol::internal::Unit;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::plan::figure::Unit;
 
 use super::cells::{faint, labelled, plain, result_lines, total_width, with_result};
 use super::columns::padded;

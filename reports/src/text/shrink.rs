@@ -1,6 +1,6 @@
 //! The result of `shrink` for a terminal.
 
-use shaketable_sim::run::{Indecision, Verdict};
+use shaketable_sim::check::{Indecision, Verdict};
 
 use super::report_block::Block;
 use crate::cause::faults::without_defaults;
@@ -58,8 +58,8 @@ fn right(verdict: &Verdict) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use shaketable_sim::run::Violation;
-    use shaketable_sim::time::{Instant, Span};
+    use shaketable_sim::base::time::{Instant, Span};
+    use shaketable_sim::check::Violation;
 
     use super::*;
     use crate::Exit;

@@ -5,11 +5,11 @@
 //! changed, so the diagram is readable without colours and in a narrow window.
 
 use serde_json::Value;
-use shaketable_sim::id::{ClientId, NodeId};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::text::truncate;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::{ClientId, NodeId};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::text::truncate;
+use shaketable_sim::base::time::Instant;
 
 use crate::cause::contents;
 use crate::collect::CollectSorted;

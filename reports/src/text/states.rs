@@ -1,8 +1,8 @@
 //! A table for a terminal: the state of every node after an event, with the old and new value of
 //! what the event changed.
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
 
 use crate::recording::{LaneAt, LaneKind, Name, Place, Recording};
 use crate::text::columns::cut;
@@ -166,7 +166,7 @@ mod tests {
 
     #[test]
     fn an_observation_that_no_node_sets_is_left_out() {
-        let now = json!(shaketable_sim::node::Observation::default());
+        let now = json!(shaketable_sim::facts::Observation::default());
         let run = read(&[
             json!({ "t": 0, "id": 1, "kind": "boot", "node": "n1", "now": now }),
             json!({ "t": 0, "id": 2, "kind": "boot", "node": "n2", "now": now, "details": { "hints": 3 } }),

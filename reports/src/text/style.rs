@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::columns::width;
 use crate::program::line_width;

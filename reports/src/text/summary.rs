@@ -1,8 +1,8 @@
 //! The result of a sweep for a terminal: one line for each scenario, their coverage and failures.
 
-use shaketable_sim::run::{Coverage, FaultCounts};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::{Coverage, FaultCounts};
 
 use crate::program::line_width;
 use crate::results::checks::Checklist;

@@ -1,6 +1,6 @@
 //! A request with its response, and how it ended.
 
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::Moment;
 

@@ -1,7 +1,7 @@
 //! Filters the requests of a run, and writes them for a terminal or as JSON.
 
 use serde_json::json;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::exchange::rough;
 use super::{Address, Endpoints, Exchange, Part, Traffic};

@@ -32,7 +32,7 @@ pub(crate) mod tests;
 use std::fmt;
 use std::sync::Arc;
 
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 pub(crate) use exchange::{Exchange, Outcome, Part};
 pub use listing::{Selection, requests_json, requests_text};

@@ -1,6 +1,6 @@
 //! Makes bytes from the network short, printable and free of credentials.
 
-use shaketable_sim::text::truncate;
+use shaketable_sim::base::text::truncate;
 
 use super::secrets;
 

@@ -11,10 +11,10 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use shaketable_sim::id::ClientId;
-use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::sort::{CompactSort, percentile};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::base::sort::{CompactSort, percentile};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::groups::ends_processes;
 
 use super::exchange::{CONNECT, rough};
 use super::{Exchange, Outcome, Part, Traffic};

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::trace::json;
 
 use super::connection::{Connection, Label};
@@ -178,7 +178,7 @@ impl Tap {
     fn intercepted(&mut self, line: &mut Value, now: Moment, cause: Option<Place>) -> Option<Arc<str>> {
         let flights = self.in_flight.get(&cause?)?;
         // Such a line has the machine of a client under the name of a node.
-        let is_client = |name: &str| name.parse::<shaketable_sim::id::ClientId>().is_ok();
+        let is_client = |name: &str| name.parse::<shaketable_sim::base::id::ClientId>().is_ok();
         let receivers = || flights.iter().map(|(to, _)| to);
         let to = receivers().find(|to| line["to"] == **to).or_else(|| receivers().find(|to| is_client(to)))?.clone();
         let keys = flights.iter().filter(|(other, _)| *other == to).take(3);

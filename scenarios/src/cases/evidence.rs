@@ -1,13 +1,15 @@
 //! Decides what a variation of a case says about its bug.
 
 use shaketable_reports::PropertyResult;
-use shaketable_sim::history::Outcome;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::protocol::internal::{TO_REVIEW, split_property};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::{Abort, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::properties::split_property;
+use shaketable_sim::result::remark::{Remark, RemarkClass, TO_REVIEW};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::spec::history::Outcome;
 use shaketable_verdicts::fix::{Observation, Variation};
 use shaketable_verdicts::{Evidence, trials};
 
@@ -18,7 +20,6 @@ use crate::execution::failure::{FailureKey, has_signature};
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
-use crate::registry::{Abort, AnyService};
 use crate::runtime::Driver;
 use crate::runtime::cause::SuiteCause;
 use crate::runtime::requests::{RequestReport, SUITE};

@@ -8,9 +8,9 @@ use std::ops::ControlFlow;
 use std::slice;
 use std::sync::atomic::AtomicBool;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{CrashSite, SiteKind, SiteVisit};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::result::{CrashSite, SiteKind, SiteVisit};
 use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::fix::Variation;
 

@@ -3,8 +3,10 @@
 use serde_json::Value;
 
 use shaketable_reports::{Expects, Faithful, Judgement, Left, Matches, Past, Replayed, Share};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Checkpoint, Run, Verdict};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Checkpoint, Run};
 use shaketable_verdicts::fix::{Conclusion, Replay};
 
 use super::matching::faithful;
@@ -14,7 +16,6 @@ use crate::execution::failure::has_signature;
 use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::scenario::case_record::CaseRecord;
@@ -265,7 +266,7 @@ fn first_event_after(subject: Subject<'_>, seed: Seed, event: u64) -> Option<Str
 #[cfg(test)]
 mod tests {
     use shaketable_reports::{Exit, Judgement, Split, SplitPoint};
-    use shaketable_sim::time::Instant;
+    use shaketable_sim::base::time::Instant;
 
     use super::*;
     use crate::scenario::case_record::{Meaning, traffic};
@@ -370,7 +371,7 @@ mod tests {
     fn a_panic_is_the_same_when_lines_were_written_above_it() {
         let judged = |recorded: &str, met: &str| {
             let mut replayed = case("pass", recorded, Known::ByMeaning, false);
-            let violation = shaketable_sim::run::Violation::new("panic", met, Instant::nanos(5), Vec::new());
+            let violation = shaketable_sim::check::Violation::new("panic", met, Instant::nanos(5), Vec::new());
             replayed.verdict = Verdict::Violation(violation);
             replayed.judgement()
         };

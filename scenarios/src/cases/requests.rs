@@ -8,10 +8,10 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::faults::hosted::applications::RequestSelector;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::RequestSelector;
-use shaketable_sim::rng::Seed;
 use shaketable_verdicts::fix::{Doubt, Variation};
 use shaketable_verdicts::suite::{Baseline, Start, Status, Test};
 

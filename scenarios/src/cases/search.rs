@@ -1,7 +1,7 @@
 //! Executes the [`Search`] of a case whose run has changed, and describes its result.
 
 use shaketable_reports::{Share, counted};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::fix::{Case, Conclusion, Doubt, Observation, Search, Tally, Variation};
 use shaketable_verdicts::suite::Test;
 

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::{Instant, Span};
 
 use crate::runtime::requests::selects_request;
 use crate::scenario::Scenario;

@@ -7,14 +7,14 @@
 //! fix also generate its workload again. The others keep the script, and repeat its last reads
 //! after the heal.
 
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Heal;
 use shaketable_sim::plan::guarantee::CONVERGENCE;
+use shaketable_sim::protocol::{AnyService, Line};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
 
 use crate::programs::keys::{MAELSTROM, READY_AFTER_HEAL};
-use crate::registry::{AnyService, Line};
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::{CaseRecord, Original};

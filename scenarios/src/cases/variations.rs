@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::faults::hosted::applications::RequestSelector;
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::expect::BOUNDS;
-use shaketable_sim::protocol::internal::{RequestSelector, TO_REVIEW};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::result::remark::TO_REVIEW;
 use shaketable_sim::world::RUNAWAY;
 use shaketable_verdicts::fix::{self, Batch, Observation, Sampler, Variation};
 

@@ -11,14 +11,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use shaketable_reports::{Checklist, Ci, CutShort, Examined, Fresh, Tested};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::check::Abort;
 use shaketable_sim::world::RUNAWAY;
 
 use crate::cases::regress::replay_all;
 use crate::execution::audit::Audit;
 use crate::guard;
 use crate::output::progress::Done;
-use crate::registry::Abort;
 use crate::scenario::checks::checklist;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::case_store::Cases;

@@ -53,7 +53,7 @@ fn properties(terms: &Terms, text: &str) -> Vec<Property> {
         terms.checks.iter().map(|check| property(About::Never(check.name.clone()), keys_of(check))).collect()
     };
     for (name, wanted) in &terms.reach {
-        // The released type needs a static name, and a command lists few of them.
+        // The report needs a static name, and a command lists few of them.
         properties.push(property(About::Reach(name.clone().leak(), *wanted), &[name, "reach", "[expect]"]));
     }
     properties.push(property(About::Something, &["[clients]"]));

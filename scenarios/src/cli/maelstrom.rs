@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ValueEnum};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::plan::guarantee::ISOLATION_LEVELS;
-use shaketable_sim::time::Ppm;
 
 use super::number::{number, number_in};
 use crate::programs::keys::TOPOLOGIES;

@@ -11,11 +11,13 @@ use shaketable_reports::{
     Blamed, Exit, Length, NeededFaults, Onset, Side, Style, Told, Turn, blamed_json, blamed_text, command, counted,
     describe_event, needed_faults_text,
 };
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::trace::json::{self, Object};
 use shaketable_verdicts::necessity::Rigor;
@@ -33,7 +35,6 @@ use crate::input::selection::ComposeOptions;
 use crate::output::progress::{PAUSE, Show};
 use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
-use crate::registry::AnyService;
 use crate::runtime::RunCost;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;

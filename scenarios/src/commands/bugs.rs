@@ -10,10 +10,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
 use shaketable_reports::{Exit, Matrix, Power, Row, Side, Style, markdown, matrix_json};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::plan::CheckPlan;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::sort::CompactSort;
 
 use super::refuse;
 use crate::cli::number::{number, number_in};

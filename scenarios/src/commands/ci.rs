@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
 use shaketable_reports::{Checklist, Ci, Exit, Pace, Style};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::{elapsed, refuse};
 use crate::cases::case_format;

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::json;
 use shaketable_reports::{Exit, Side, command, counted, grouped, headline};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 
 use super::replay::{self, Replay};
 use super::{refuse, shrink};

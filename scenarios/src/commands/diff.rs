@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use shaketable_reports::page::page;
 use shaketable_reports::{Difference, Exit, Side, Style, command, counted, difference};
-use shaketable_sim::time::{Instant as SimulatedTime, Span};
+use shaketable_sim::base::time::{Instant as SimulatedTime, Span};
 
 use super::blame::failing;
 use crate::cli::number::number;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use shaketable_reports::Exit;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::{hunt, refuse, report, warn};
 use crate::cases::case_format;

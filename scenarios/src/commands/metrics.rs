@@ -9,8 +9,8 @@ use clap::{Args, ValueEnum};
 use shaketable_reports::export::metrics::{Expectation, Metrics, Names, parse_duration};
 use shaketable_reports::recording::Recording;
 use shaketable_reports::{Exit, Side, Style, visible};
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::nearest;
-use shaketable_sim::time::{Instant, Span};
 
 use crate::cli::number::number;
 use crate::cli::{Look, Which};

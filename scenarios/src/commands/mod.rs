@@ -36,8 +36,8 @@ use std::time::Instant;
 
 use rand::RngExt;
 use shaketable_reports::{BEYOND_ASSUMPTIONS, Checklist, Exit, Pace, Summary};
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
 
 use crate::cli::{Details, Format, Look};
 use crate::guard::journal;

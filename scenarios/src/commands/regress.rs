@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
 use shaketable_reports::{Ci, Exit, Faithful, Kept, Style, kept_json, kept_text};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 use shaketable_verdicts::fix::MAX_RUNS;
 
 use super::refuse;

@@ -13,11 +13,13 @@ use shaketable_reports::{
     brief_replay, causal_slice, command, counted, explanation_json, not_checked, outcomes_junit, replay_heading,
     replayed, replayed_json, run_verdict, states, suspects_json,
 };
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::result;
 
 use super::shrink::OUT;
@@ -35,7 +37,6 @@ use crate::output::shell::quoted;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};
 use crate::programs::keys::{PROGRAM, TASK_PANIC};
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::runtime::story;
 use crate::scenario::Scenario;
@@ -163,8 +164,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
         }
     }
-    let availability =
-        subject.scenario.waits(&run, run.diagnosis.waits.as_ref()).map(|waits| waits.availability(&run.history));
+    let availability = subject.scenario.waits(&run).map(|waits| waits.availability(&run.history));
     let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability)
         .with_dropped_commands(&run.diagnosis.dropped_commands);
     let judged = judged(&scenario, &run, tables).filter(|_| result.wavering.is_none());

@@ -1,6 +1,6 @@
 //! Reduces the backtrace of a panic to the frames of the protocol.
 
-use shaketable_sim::text::and_more;
+use shaketable_sim::base::text::and_more;
 
 /// Maximum number of frames that are shown.
 const FRAMES: usize = 30;

@@ -6,8 +6,8 @@ use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
 
-use shaketable_sim::run::Violation;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Violation;
 
 /// The name of the check that reports panics.
 pub(crate) const PANIC: &str = "panic";

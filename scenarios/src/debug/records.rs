@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::fmt::Display;
 
 use log::Level;
-use shaketable_sim::text::first_bytes;
+use shaketable_sim::base::text::first_bytes;
 
 /// Maximum number of records of one event, and of bytes in a record.
 const RECORDS: usize = 100;

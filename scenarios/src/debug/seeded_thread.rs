@@ -3,7 +3,7 @@
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::mpsc;
 
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::trace::TextSink;
 
 use super::{breakpoint, logs, panics};

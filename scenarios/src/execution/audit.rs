@@ -4,8 +4,8 @@
 //! that has leaked from one run into the next, and files of the host that have changed meanwhile.
 //! A run that is repeated for another reason counts as such a sample.
 
-use shaketable_sim::run::Verdict;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::check::Verdict;
 
 use super::repetition::{Attempt, Restore};
 use super::run_once::Subject;

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use shaketable_reports::SplitPoint;
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::trace::TextSink;
 
 /// Maximum number of trace lines whose text is kept.

@@ -2,12 +2,13 @@
 //! [`shaketable_reports::Evidence`] compares the two.
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::history::Outcome;
-use shaketable_sim::run::{Coverage, Run, Verdict};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Coverage, Run};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::Outcome;
 
 use crate::programs::keys::MAELSTROM;
-use crate::registry::AnyService;
 use crate::runtime::{Completion, Driver};
 use crate::scenario::{Expected, Scenario, Strategy};
 

@@ -1,8 +1,9 @@
 //! The one definition of "the same failure".
 
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::scenario::case_record::CaseRecord;
 use crate::stored::causes;

@@ -3,10 +3,10 @@
 //! Such a limit can end one execution of a seed and spare the next, so a difference between them
 //! is no sign of nondeterminism.
 
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::check::{Abort, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_sim::world::RUNAWAY;
-
-use crate::registry::{Abort, AnyService};
 
 /// The property that Rust code violates if it exceeds `compute`.
 pub(super) const INFINITE_LOOP: &str = "infinite-loop";

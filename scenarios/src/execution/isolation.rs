@@ -8,11 +8,12 @@ use std::process::{Child, ChildStderr, Stdio};
 use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::{Abort, Verdict, Violation};
 use shaketable_sim::plan::Fork;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Verdict, Violation};
-use shaketable_sim::time::Instant;
+use shaketable_sim::protocol::Bug;
 use shaketable_sim::world::{RUNAWAY, Step, Watch};
 
 use crate::execution::host_limits::INFINITE_LOOP;
@@ -20,7 +21,6 @@ use crate::execution::probe::{MARK, Position, Report, Request, Stop, verdict_bef
 use crate::guard::os;
 use crate::guard::state::{self, FOUND_EXHAUSTION, FOUND_RUNAWAY, Role};
 use crate::guard::watchdog::{self, Activity};
-use crate::registry::{Abort, Bug};
 use crate::scenario::Scenario;
 use crate::scenario::render::render_planned;
 

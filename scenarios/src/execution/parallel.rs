@@ -14,7 +14,7 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sorted::Map;
 
 use crate::guard;
 

@@ -11,11 +11,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::{Verdict, Violation};
 use shaketable_sim::plan::Fork;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Verdict, Violation};
-use shaketable_sim::time::Instant;
 use shaketable_sim::world::{RUNAWAY, Step, Watch};
 use signal_hook::low_level::exit;
 

@@ -1,14 +1,15 @@
 //! Repeats runs from the start, to confirm their results.
 
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::{Abort, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Diagnosis, Run};
 use shaketable_sim::world::RUNAWAY;
 
 use super::failure::{FailureKey, has_signature};
 use super::run_once::{Subject, is_panic};
 use super::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::output::terminal::tell;
-use crate::registry::{Abort, AnyService, Diagnosis};
 use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::runtime::{Cancelled, RunCost};

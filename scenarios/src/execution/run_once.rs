@@ -2,12 +2,14 @@
 
 use serde_json::Value;
 use shaketable_reports::{Length, Side, Split, describe_event, grouped};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::text::{and_more, first_chars};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::plan::Fork;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict};
-use shaketable_sim::text::{and_more, first_chars};
-use shaketable_sim::time::Instant;
+use shaketable_sim::protocol::{AnyService, Bug};
+use shaketable_sim::result::{Checkpoint, Coverage, Diagnosis, Run};
 use shaketable_sim::trace::{Sink, TextSink, json};
 use shaketable_sim::world::Continuation;
 
@@ -18,7 +20,6 @@ use crate::debug::backtrace;
 use crate::debug::logs::with_logs;
 use crate::debug::panics::{self, PANIC, Panic};
 use crate::output::streams::Muted;
-use crate::registry::{AnyService, Bug, Diagnosis};
 use crate::runtime::RunCost;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
@@ -131,7 +132,7 @@ impl<'a> Subject<'a> {
             return again;
         }
         let line = json::parse(&last);
-        // A custom runner that panics outside the simulator leaves no run, unless it stops earlier.
+        // A panic that escapes from the event loop leaves no run, unless the run stops earlier.
         if run.coverage.events == 0 {
             let mut limited = self.scenario.drawn(run.seed).into_owned();
             limited.plan.limits.events = line["id"].as_u64().unwrap_or(0);

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::state::{self, STARTED};
 

@@ -1,7 +1,7 @@
 //! The limits that the guard enforces.
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::Args;
-use shaketable_sim::time::Span;
 
 /// The keys of `[limits]` that are measured on the host, and not counted by the simulator.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

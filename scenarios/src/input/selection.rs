@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use shaketable_sim::time::{ParseQuantityError, Span};
+use shaketable_sim::base::time::{ParseQuantityError, Span};
 
 use super::overrides::{Override, combinations};
 use crate::output::shell::{quoted, quoted_word};

@@ -5,12 +5,12 @@ use std::cell::Cell;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, ParamError, Raw};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
 
 use super::keys::{MAELSTROM, PROGRAM};
 use super::load::{configures_clients, load, text};

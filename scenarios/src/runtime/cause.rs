@@ -4,9 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use shaketable_reports::counted;
+use shaketable_sim::result::Diagnosis;
 use shaketable_verdicts::suite::Test;
-
-use crate::registry::Diagnosis;
 
 /// The cause of a violation of programs. Reports and stored data have its text.
 #[derive(Clone, Default, Debug)]

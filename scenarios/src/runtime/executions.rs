@@ -5,10 +5,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::run::Run;
-
-use crate::registry::AnyService;
+use shaketable_sim::node::groups::ends_processes;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 /// The start of a server, or of a run, takes about as much CPU time as this many events.
 const START_COST: u64 = 2_000;

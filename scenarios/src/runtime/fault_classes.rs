@@ -1,11 +1,11 @@
 //! The classes of the faults in a run of programs.
 
-use shaketable_sim::protocol::groups::FAULT_CLASSES;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::node::groups::FAULT_CLASSES;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::classes::Classes;
-
-use crate::registry::AnyService;
 
 /// Returns the classes of a fault type. An operator command has none.
 pub(crate) fn class_of(kind: &str) -> Classes {

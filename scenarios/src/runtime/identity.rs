@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::text::first_items;
+use shaketable_sim::base::text::first_items;
 
 /// The maximum number of differing inputs to name.
 const SHOWN_INPUTS: usize = 4;

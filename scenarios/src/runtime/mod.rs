@@ -16,18 +16,18 @@ use std::sync::atomic::AtomicBool;
 
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::Remark;
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::run::{Checkpoint, Run};
-use shaketable_sim::time::Span;
+use shaketable_sim::protocol::{AnyService, ProtocolType, Setting};
+use shaketable_sim::result::remark::Remark;
+use shaketable_sim::result::{Checkpoint, Run};
 use shaketable_sim::trace::{Sink, TextSink};
 use shaketable_sim::world::Watch;
 use shaketable_verdicts::suite::Test;
 
-use crate::registry::{AnyService, ProtocolType, Setting};
 use identity::SystemIdentity;
 use provenance::Provenance;
 

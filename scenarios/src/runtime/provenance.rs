@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::text::and_more;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::protocol::internal::CrashSite;
-use shaketable_sim::text::and_more;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::result::CrashSite;
 
 /// The default number of seeds to try when a case of programs does not replay exactly.
 pub(crate) const SEARCH_SEEDS: u64 = 20;

@@ -1,14 +1,14 @@
 //! The requests of programs as sites of faults, and the results of those faults in a suite.
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::protocol::internal::RequestSelector;
+use shaketable_sim::faults::hosted::applications::RequestSelector;
+use shaketable_sim::result::Diagnosis;
 use shaketable_verdicts::suite::{Start, Test};
 use shaketable_verdicts::trials::Observation;
 
 use super::races::{RaceReport, Writer};
-use crate::registry::Diagnosis;
 
 /// The start of the message kinds by which triggers know requests.
 pub(crate) const REQUEST_PREFIX: &str = "request ";

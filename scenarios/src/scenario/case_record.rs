@@ -3,15 +3,15 @@
 
 use std::fmt::{self, Write};
 
+use shaketable_sim::base::id::Endpoint;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::InjectedFault;
-use shaketable_sim::id::Endpoint;
 use shaketable_sim::param::Value;
-use shaketable_sim::run::{Checkpoint, Run, Sent};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Checkpoint, Run, Sent};
 use shaketable_verdicts::fix::{Doubt, FailureRate};
 
 use super::origin::{OriginRecord, Standing};
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::runtime::provenance::Provenance;
 

@@ -6,15 +6,16 @@ use shaketable_histories::final_reads;
 use shaketable_histories::simulated::{self, CONSISTENCY};
 use shaketable_reports::{Check, Checklist, Stage};
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::bound::Bound;
 use shaketable_sim::plan::expect::{BOUND, BOUNDS, SHARE};
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::{Bound, Waits};
-use shaketable_sim::run::Run;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::availability::Waits;
 
 use super::{Scenario, Strategy};
 use crate::programs::keys;
-use crate::registry::AnyService;
 use crate::runtime::Driver;
 
 const OTHER_FAULTS: &str = "it applies to the scenario's own faults, and this strategy generates others";
@@ -29,10 +30,9 @@ const NO_LEADERS: &str = "the protocol's fault model declares no elections";
 
 impl Scenario {
     /// Returns how long the clients of a run have waited, if it has any.
-    pub(crate) fn waits(&self, run: &Run<AnyService>, recorded: Option<&Arc<Waits>>) -> Option<Arc<Waits>> {
+    pub(crate) fn waits(&self, run: &Run<AnyService>) -> Option<Arc<Waits>> {
         let has_clients = self.runtime.driver() == Driver::Clients && !run.history.is_empty();
-        let reconstruct = || Arc::new(Waits::of(&run.history, &self.drawn(run.seed).plan, run.end));
-        has_clients.then(|| recorded.cloned().unwrap_or_else(reconstruct))
+        run.diagnosis.waits.clone().filter(|_| has_clients)
     }
 
     /// Returns the bounds of `[expect]` that apply to its runs. Generated faults have none.

@@ -6,7 +6,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::command;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use crate::input;
 use crate::input::project::REGRESSIONS;

@@ -21,16 +21,15 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use shaketable_histories::simulated::check_level;
 use shaketable_reports::Statistics;
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::ExcusedViolation;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
-use shaketable_sim::swarm::{FaultModel, Swarm};
+use shaketable_sim::plan::swarm::{FaultModel, Swarm};
+use shaketable_sim::protocol::{AnyService, Bug, Line, ProtocolType, Setting, WorkloadType};
+use shaketable_sim::result::{ExcusedViolation, Run};
 
 use crate::guard::HostLimits;
-use crate::registry::{AnyService, Bug, Line, ProtocolType, Setting, WorkloadType};
 use crate::runtime::Runtime;
 use case_record::CaseRecord;
 

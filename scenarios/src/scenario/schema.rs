@@ -5,17 +5,18 @@
 //! not exist.
 
 use serde_json::{Map, Value as Json, json};
-use shaketable_sim::faults::target::{self, Target};
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
+use shaketable_sim::faults::protocols::is_protocol_fault;
 use shaketable_sim::faults::{FaultType, SCHEDULE};
-use shaketable_sim::param::{DefaultValue, Param, Shape};
+use shaketable_sim::param::target::Target;
+use shaketable_sim::param::{DefaultValue, Param, Shape, target};
 use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::{HOSTED_FAULTS, is_protocol_fault};
+use shaketable_sim::protocol::ProtocolType;
 
 use super::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
 use crate::programs::keys::operations::{self, OPERATIONS};
 use crate::programs::keys::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
-use crate::registry::ProtocolType;
 
 /// Returns the schema of scenario files that use the names in `tables`.
 pub(crate) fn schema(tables: &Tables) -> Json {

@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::swarm::{FaultModel, Swarm, aimed, priorities};
-use shaketable_sim::time::Instant;
+use shaketable_sim::plan::swarm::{FaultModel, Swarm, aimed, priorities};
 
 use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
@@ -207,7 +207,7 @@ impl Scenario {
 mod tests {
     use std::path::Path;
 
-    use shaketable_sim::time::Span;
+    use shaketable_sim::base::time::Span;
 
     use super::*;
     use crate::scenario::load::load;

@@ -4,19 +4,19 @@
 //! The loader, the JSON Schema and the texts of `list` and `explain` are all derived from these
 //! tables.
 
+use shaketable_sim::facts::Milestone;
 use shaketable_sim::faults::FaultType;
-use shaketable_sim::node::Milestone;
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::param::{DefaultValue, Literal, Param, Shape};
 use shaketable_sim::plan::expect::{FIGURE_BOUNDS, MAX_LATENCY, MAX_OUTAGE};
 use shaketable_sim::plan::sequence::{ITEM, SEQUENCE};
+use shaketable_sim::plan::swarm::SWARM;
 use shaketable_sim::plan::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
-use shaketable_sim::run::Coverage;
-use shaketable_sim::swarm::SWARM;
+use shaketable_sim::protocol::{ProtocolType, WorkloadType, shipped_workloads};
+use shaketable_sim::result::Coverage;
 
 use super::origin::CaseSettings;
 use crate::programs::keys::optional;
-use crate::registry::{ProtocolType, WorkloadType, shipped_workloads};
 
 /// The paths and texts of scenarios.
 pub(crate) type ScenarioTexts = &'static [(&'static str, &'static str)];
@@ -382,11 +382,11 @@ static RECORDED: &[Param] = &[
 mod tests {
     use std::collections::BTreeSet;
 
+    use shaketable_sim::check::CHECKS;
     use shaketable_sim::faults::SCHEDULE;
     use shaketable_sim::param::Args;
 
     use super::*;
-    use crate::registry::CHECKS;
 
     /// Asserts that tables that share a place declare no name twice, and that defaults have the
     /// shape of their parameters.

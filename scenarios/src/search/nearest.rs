@@ -7,16 +7,17 @@
 //!    nearer.
 //! 2. If the failure does not depend on randomness, the same run without one of its faults.
 
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::{Verdict, Violation};
 use shaketable_sim::plan::{Fork, Heal};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Checkpoint, Run, Verdict, Violation};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Checkpoint, Run};
 use shaketable_verdicts::delta;
 
 use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
-use crate::registry::AnyService;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
 use crate::trace::active_faults::told;

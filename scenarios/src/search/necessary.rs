@@ -6,17 +6,18 @@
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use shaketable_reports::{FaultComparison, NeededFaults};
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::{InjectedFault, PlannedFault};
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::necessity::{Batch, Conclusion, Experiment, Fault, Necessity, Reproduced, Rigor, Timing};
 
 use super::shrink::{Failing, aims, retry_seed};
 use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Runner};
-use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::{Purpose, cost_of};
 use crate::runtime::provenance::Provenance;

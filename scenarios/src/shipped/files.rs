@@ -5,9 +5,7 @@ use std::{fs, io};
 
 /// Returns the directories of the package that contain scenarios.
 pub(crate) fn directories(package: &Path) -> io::Result<Vec<PathBuf>> {
-    let is_code = |path: &Path| {
-        ["src", "tests", "target"].iter().any(|name| path.ends_with(name)) || path.join("Cargo.toml").exists()
-    };
+    let is_code = |path: &Path| ["src", "tests", "crates", "target"].iter().any(|name| path.ends_with(name));
     Ok(entries(package)?.into_iter().filter(|path| path.is_dir() && !is_code(path)).collect())
 }
 

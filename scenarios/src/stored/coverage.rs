@@ -3,8 +3,10 @@
 //! Their names have fields that tabs separate, such as `property NAME hits`.
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{Declaration, EvidenceCounts, Remark, RemarkClass, RemarkEffect};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::evidence::EvidenceCounts;
+use shaketable_sim::result::properties::Declaration;
+use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 
 /// Returns whether a coverage has the old form.
 pub(super) fn is_old(coverage: &Value) -> bool {

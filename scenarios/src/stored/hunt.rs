@@ -24,7 +24,7 @@ pub(crate) fn upgrade(body: &mut Value) -> Option<()> {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::protocol::internal::RemarkEffect;
+    use shaketable_sim::result::remark::RemarkEffect;
 
     use super::*;
     use crate::search::hunt::State;

@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 use shaketable_reports::Notice;
-
-use crate::registry::Abort;
+use shaketable_sim::check::Abort;
 
 /// The first words of the message of each kind of abort.
 const ABORTS: [(&str, Abort); 5] = [

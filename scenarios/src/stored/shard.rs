@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use shaketable_reports::stored::violation::upgrade_violation;
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 
 use super::{coverage, notice};
 
@@ -59,8 +59,8 @@ fn estimate_evidence(counts: &Value, coverage: &mut Coverage) {
 #[cfg(test)]
 mod tests {
     use shaketable_reports::Evidence;
-    use shaketable_sim::protocol::internal::PropertyKind;
-    use shaketable_sim::run::{NeverStruck, Obstacle};
+    use shaketable_sim::result::properties::PropertyKind;
+    use shaketable_sim::result::{NeverStruck, Obstacle};
 
     use super::*;
     use crate::sweep::shards::Sheet;

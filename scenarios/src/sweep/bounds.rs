@@ -1,9 +1,10 @@
 //! Judges the `bounds` in `[expect]` by the seeds that have met them.
 
 use shaketable_reports::{Side, UndecidedShare, counted, grouped};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::plan::bound::Bound;
 use shaketable_sim::plan::expect::{BOUND, SHARE};
-use shaketable_sim::protocol::internal::{Bound, Remark, RemarkClass};
-use shaketable_sim::time::Instant;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::share::Share;
 
 use super::counts::{Part, ViolatingRun, ViolationGroup};
@@ -46,7 +47,8 @@ impl Part {
             return if misses > 0 { Answer::Missed } else { Answer::Met };
         };
         let undecided = |reason, remedy| Answer::Undecided(UndecidedShare { reason, remedy });
-        // The slowest seeds are the likeliest to end during the wait, so none counts for either side.
+        // The slowest seeds are the likeliest to end during the wait, so none counts for either
+        // side.
         if share.is_missed(misses, seeds) {
             Answer::Missed
         } else if !share.is_met(misses, seeds) {

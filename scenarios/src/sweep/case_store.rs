@@ -6,10 +6,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::{Side, Tested, command};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::confirmation::{self, Observed, Start};
 use crate::execution::repetition::Attempt;
@@ -21,7 +22,6 @@ use crate::input::selection::Selection;
 use crate::output::atomic_file::{write_anew, write_atomic};
 use crate::output::own_files;
 use crate::output::shell::quoted;
-use crate::registry::AnyService;
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::files::read;
 use crate::scenario::load::load;

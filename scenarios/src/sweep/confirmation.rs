@@ -4,14 +4,15 @@
 //! verifies the case, finds the provenance and supplies the page. A hunt first executes the same
 //! text from a snapshot, so that it can announce a complete case without waiting for a boot.
 
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 use super::VERSION;
 use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;

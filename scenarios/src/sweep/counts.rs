@@ -11,18 +11,19 @@ use shaketable_reports::{
     Check, Evidence, Example, Found, Nondeterminism, Notice, Outcome, PropertyResult, Seeds, ServiceFigures, Side,
     Sought, Statistics, Tested, Unmet,
 };
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::{Outage, Remark, RemarkClass};
-use shaketable_sim::run::Coverage;
-use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::view;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Abort;
+use shaketable_sim::facts::view;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::availability::Outage;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::world::RUNAWAY;
 use shaketable_verdicts::result::{self, CaseReplay, Facts};
 
 use crate::execution::evidence::Requirements;
 use crate::execution::reproduce::Reproduction;
 use crate::execution::run_once::Subject;
-use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario, Strategy};
 use crate::sweep::case_store::Cases;
 use crate::sweep::causes::{self, Causes};

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::{Excess, Side};
-use shaketable_sim::run::Verdict;
+use shaketable_sim::check::Verdict;
 
 use super::case_store::Cases;
 use crate::execution::repetition::Attempt;
@@ -29,8 +29,8 @@ pub(crate) struct ExcessRun {
 }
 
 impl ExcessRun {
-    /// Saves a run of `ran`, which is `stated` or derived from it, if the run is of this kind. Saved
-    /// cases and expected violations have rules of their own.
+    /// Saves a run of `ran`, which is `stated` or derived from it, if the run is of this kind.
+    /// Saved cases and expected violations have rules of their own.
     pub(crate) fn save(stated: &Scenario, ran: &Scenario, attempt: &Attempt, cases: &mut Cases) -> Option<ExcessRun> {
         let must_pass = stated.recorded.is_none() && matches!(stated.expect.verdict, Expected::Pass);
         let excused =

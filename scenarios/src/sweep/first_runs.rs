@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::run::{Run, Verdict};
-
-use crate::registry::AnyService;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 /// Bounds the memory if programs report new property names in every run.
 const MAX_NAMES: usize = 20_000;

@@ -19,9 +19,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 use shaketable_reports::{Checklist, Configuration, ServiceFigures, Side, Summary, Tested};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::result::CaseReplay;
 
 use crate::execution::audit::Audit;
@@ -34,7 +36,6 @@ use crate::guard::interrupt;
 use crate::guard::journal;
 use crate::input::selection::Selection;
 use crate::output::progress::Done;
-use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::checks::NEEDS_SEEDS;
@@ -154,8 +155,8 @@ impl<'a> Task<'a> {
         let compares =
             matches!(self.scenario.expect.verdict, Expected::Violation { .. }) && self.scenario.bug.is_some();
         let expects_pass = matches!(self.scenario.expect.verdict, Expected::Pass);
-        let measure = |run: &Run<AnyService>, waits: Option<&_>| {
-            let waits = expects_pass.then(|| self.scenario.waits(run, waits)).flatten();
+        let measure = |run: &Run<AnyService>| {
+            let waits = expects_pass.then(|| self.scenario.waits(run)).flatten();
             let sample = waits.as_ref().map(|waits| waits.sample(&run.history, self.scenario.plan.clients.until()));
             let service = sample.map(|sample| ServiceFigures::of(seed.0, &sample, run.coverage.sent));
             (waits.and_then(|waits| waits.longest_outage()), service, self.scenario.statistics(run))
@@ -163,11 +164,11 @@ impl<'a> Task<'a> {
         let mut figures = None;
         let ((outage, service, statistics), own, case) = if let Some(replay) = self.replay {
             let (own, case) = replay(self.scenario, runner);
-            (measure(&own.run, own.run.diagnosis.waits.as_ref()), own, Some(case))
+            (measure(&own.run), own, Some(case))
         } else {
             let until_interrupt = Runner::new(Budget { stop: interrupt::flag(), ..Budget::UNLIMITED });
             let outcome = until_interrupt.outcome(subject(Side::Own), seed, Purpose::Run)?;
-            let measured = measure(&outcome, outcome.diagnosis.waits.as_ref());
+            let measured = measure(&outcome);
             figures = outcome.diagnosis.figures.clone().filter(|_| expects_pass);
             let own = confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat);
             (measured, unlimited(own), None)

@@ -1,11 +1,12 @@
 //! Counts the seeds that meet each of the `bounds` in `[expect]`.
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::protocol::internal::{Bound, Compliance, Figures};
-use shaketable_sim::run::Run;
+use shaketable_sim::plan::bound::Bound;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::figures::{Compliance, Figures};
 
 use super::hex;
-use crate::registry::AnyService;
 
 /// The seeds that have the figure of one bound.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]

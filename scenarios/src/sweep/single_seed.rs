@@ -1,10 +1,11 @@
 //! Judges each run of a sweep on its own, as `replay` does.
 
 use shaketable_reports::Outcome;
-use shaketable_sim::run::{Coverage, NeverStruck, Obstacle, Run, Verdict};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Coverage, NeverStruck, Obstacle, Run};
 
 use super::counts::{Counts, Part, Terms};
-use crate::registry::AnyService;
 use crate::scenario::{Expected, Scenario, Strategy};
 
 /// The sweep of a single seed of a scenario.

@@ -4,10 +4,13 @@ use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use shaketable_reports::{Column, Nondeterminism, Notice, ServiceFigures, Side, Statistics};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::{Abort, Indecision, Verdict, Violation};
+use shaketable_sim::plan::bound::Bound;
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::{Bound, Figures, Outage};
-use shaketable_sim::run::{Coverage, Indecision, Verdict, Violation};
-use shaketable_sim::time::Span;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::availability::Outage;
+use shaketable_sim::result::figures::Figures;
 use shaketable_verdicts::result::{CaseReplay, Comparison};
 
 use super::case_store::Cases;
@@ -22,7 +25,6 @@ use crate::execution::reproduce::{Reproduction, from_seed};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::guard::journal;
-use crate::registry::Abort;
 use crate::scenario::Scenario;
 use crate::trace::active_faults::faults_to_show;
 

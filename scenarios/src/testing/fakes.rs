@@ -8,20 +8,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use serde_json::json;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::check::{Abort, Verdict, Violation};
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::Simulator;
-use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict, Violation};
+use shaketable_sim::protocol::{AnyService, Bug, ProtocolType, Setting, Simulator, WorkloadType};
+use shaketable_sim::result::{Checkpoint, Coverage, Diagnosis, Run};
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::Instant;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::{Continuation, Watch};
 
 use super::stand_ins::tolerates_all;
-use crate::registry::{Abort, AnyService, Bug, Diagnosis, ProtocolType, Setting, WorkloadType};
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;

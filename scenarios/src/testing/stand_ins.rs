@@ -3,15 +3,15 @@
 
 use std::path::Path;
 
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::check::invariant::Property;
+use shaketable_sim::facts::Milestone;
 use shaketable_sim::faults::{Action, FaultType};
-use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, DefaultValue, Literal, Param, ParamError, Shape};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::{Ppm, Span};
+use shaketable_sim::plan::swarm::FaultModel;
+use shaketable_sim::protocol::{Bug, ProtocolType};
 
-use crate::registry::{Bug, ProtocolType};
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;

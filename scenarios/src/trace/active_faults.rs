@@ -1,15 +1,16 @@
 //! The faults that were active during some part of a run.
 
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::text::and_more;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Violation;
 use shaketable_sim::faults::{FAULTS, InjectedFault};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::run::{Run, Violation};
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::text::and_more;
-use shaketable_sim::time::Instant;
 
-use crate::registry::AnyService;
 use crate::scenario::Scenario;
 
 /// Maximum number of faults to show that had ended before.
@@ -150,9 +151,9 @@ pub(crate) fn told(fault: &InjectedFault) -> String {
 
 #[cfg(test)]
 mod tests {
+    use shaketable_sim::base::time::Span;
     use shaketable_sim::param::Args;
     use shaketable_sim::plan::Heal;
-    use shaketable_sim::time::Span;
 
     use super::*;
     use crate::testing::fakes::scenario;

@@ -1,11 +1,10 @@
 //! Traces of runs that run away or exceed a limit.
 
-use shaketable_sim::run::{Indecision, Verdict};
+use shaketable_sim::check::{Abort, Indecision, Verdict};
 use shaketable_sim::world::RUNAWAY;
 
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
-use crate::registry::Abort;
 use crate::trace::traced_run::Source;
 
 /// The trace of a message storm ends when this many events are pending. The rest would take

@@ -9,11 +9,12 @@ use std::path::Path;
 use serde_json::json;
 use shaketable_histories::drawn::involved;
 use shaketable_reports::{Check, add_properties_json};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::linearizable::Budget;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::trace::TextSink;
 
 use crate::debug::logs::with_logs;
@@ -21,7 +22,6 @@ use crate::execution::run_once::Subject;
 use crate::output::destination;
 use crate::output::terminal::unless_closed;
 use crate::programs::keys::CLOCK_FAULT_ADVICE;
-use crate::registry::AnyService;
 use crate::scenario::Strategy;
 
 /// Runs a seed, and passes on its trace line by line.
@@ -72,7 +72,7 @@ pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
     if subject.scenario.has_minimal_faults(run) {
         footer["minimal-faults"] = true.into();
     }
-    if let Some(waits) = subject.scenario.waits(run, run.diagnosis.waits.as_ref()) {
+    if let Some(waits) = subject.scenario.waits(run) {
         footer["availability"] = json!(waits.availability(&run.history));
     }
     if run.coverage.evidence.is_all_runs(run.coverage.evidence.recovery_unobserved) {

@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering;
 
 use shaketable_reports::triage::{Binary, ExampleRun};
 use shaketable_reports::{Side, command};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
 
 use crate::cases::case_format;
 use crate::execution::reproduce::from_seed;

@@ -8,9 +8,9 @@ use std::path::Path;
 
 use shaketable_reports::triage::{ExampleRun, Failure, FailureId, KnownFailure, Triage, TriagedScenario};
 use shaketable_reports::{Check, CheckResult, Found, Hunted, Side, Summary, Tested, Verdicts};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Coverage;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::result::Coverage;
 
 use crate::output::report_file::{Report, Written};
 use crate::output::terminal::tell;

@@ -3,15 +3,14 @@
 
 use std::fmt::Write;
 
+use shaketable_sim::base::rng::{Delay, Seed, Stream};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault, Start};
 use shaketable_sim::param::{Args, DefaultValue, Param, Shape, Value};
+use shaketable_sim::plan::swarm::{FaultModel, Swarm};
 use shaketable_sim::plan::{CLIENTS, CLOCK, ClientPlan, ClockPlan, DISK, DiskPlan, Heal, NETWORK, NetworkPlan, Plan};
-use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::protocol::internal::{WorkloadType, shipped_workloads};
-use shaketable_sim::rng::{Delay, Seed, Stream};
-use shaketable_sim::swarm::{FaultModel, Swarm};
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::protocol::{ProtocolType, WorkloadType, shipped_workloads};
 
 use crate::common::ROOT;
 use crate::generated::values::{delay, magnitude, near_defaults, percent, pick, span, target};

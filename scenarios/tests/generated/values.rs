@@ -1,9 +1,9 @@
 //! Samples values for the parameter tables.
 
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::rng::{Delay, Stream};
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Param, Shape, Value};
-use shaketable_sim::rng::{Delay, Stream};
-use shaketable_sim::time::{Ppm, Span};
 
 pub(crate) fn pick<T: Clone>(rng: &mut Stream, items: &[T]) -> T {
     rng.pick(items).expect("there is something to pick").clone()

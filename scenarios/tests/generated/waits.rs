@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 
 use super::in_parallel;
 use super::values::{percent, pick};

@@ -70,7 +70,7 @@ fn the_history_of_a_queue_is_checked_and_shrinks_within_the_conditions_sampled()
     let span = |key: &str| {
         let line = text.lines().find(|line| line.starts_with(key));
         let value = line.and_then(|line| line.split('"').nth(1)).unwrap_or("1s");
-        value.parse::<shaketable_sim::time::Span>().expect("a duration")
+        value.parse::<shaketable_sim::base::time::Span>().expect("a duration")
     };
     assert!(span("suspect-after") >= span("duration").times(2), "{text}");
 

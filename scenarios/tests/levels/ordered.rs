@@ -1,10 +1,10 @@
 //! Compares the search for ordered sequential consistency with an enumeration of all orders.
 
-use shaketable_sim::check::linearizable::Budget;
-use shaketable_sim::check::ordered::{Call, Limit, Verdict, check};
 use shaketable::rng::{Seed, Stream};
 use shaketable::spec::{Spec, counter, kv};
 use shaketable::{Key, Objects};
+use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::check::ordered::{Call, Limit, Verdict, check};
 
 const BUDGET: Budget = Budget { states: 1_000_000, bytes: 100_000_000 };
 

@@ -100,7 +100,8 @@ impl Node for Server {
     }
 }
 
-/// A single server that survives crashes, but relies on its disk, as the default fault model allows.
+/// A single server that survives crashes, but relies on its disk, as the default fault model
+/// allows.
 #[derive(Clone)]
 struct Ledger(<Bank as Spec>::State);
 

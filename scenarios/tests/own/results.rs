@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 
 use crate::bank::{as_tests, bank_says};
 use crate::common::{file, folder};

@@ -1,7 +1,7 @@
 //! Clock steps, long outages and the time scale of generated faults.
 
 use serde_json::Value;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::exit_codes::NOTHING_FOUND;
 use crate::common::file;

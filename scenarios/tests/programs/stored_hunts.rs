@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::project::{Project, assert_has, case_of};
 use super::rebuilds::edit;

@@ -180,7 +180,8 @@ fn a_flaky_test_is_named_with_a_seed_that_fails_it() {
     file(&project.0, "s.toml", &format!("{SUITE}{fault}"));
     let mut reports = (0..32).map(|seed| project.command(&["run", "s.toml", &format!("--seed={seed}")]).stdout);
     let text = reports.find(|text| text.contains("`charges` is flaky")).expect("a seed in which it is suspected");
-    let seed = text.split("without faults in seed ").nth(1).and_then(|rest| rest.split([';', '\n']).next()).expect("a seed");
+    let seed =
+        text.split("without faults in seed ").nth(1).and_then(|rest| rest.split([';', '\n']).next()).expect("a seed");
     file(&project.0, "s.toml", SUITE);
     assert_has(&project.expect(&["trace", "s.toml", "--seed", seed], 0), &["not ok 1 - charges"]);
 }

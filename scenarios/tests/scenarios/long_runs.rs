@@ -8,16 +8,16 @@ mod plans;
 use std::collections::BTreeSet;
 
 use plans::{args, every, heal, plan, run, target};
-use shaketable_sim::id::{ClientId, OpId};
+use shaketable_sim::base::id::{ClientId, OpId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::protocol::ProtocolType;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::workload::WORKLOADS;
 
 fn protocol(name: &str) -> ProtocolType {
     shaketable_protocols::all().into_iter().find(|protocol| protocol.name == name).expect("a built-in protocol")

@@ -6,8 +6,8 @@
 // As others do. Only whether something is in it is ever asked, so its order decides nothing.
 use std::collections::HashSet;
 
-use shaketable_sim::history::{Operation, Outcome};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::{Operation, Outcome};
 
 /// An invocation or a return of an operation, in a list.
 #[derive(Clone, Copy)]

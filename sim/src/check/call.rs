@@ -1,11 +1,11 @@
 //! The common input of the checkers that need no search.
 //!
 //! A checker takes the calls on one object in invocation order, and refers to them by index.
-//! Positions are [`Moment::order`](crate::history::Moment::order)s. Values are integers: equal
-//! integers stand for equal values.
+//! Positions are [`Moment::order`](crate::spec::history::Moment::order)s. Values are integers:
+//! equal integers stand for equal values.
 
-use crate::history::{Operation, Outcome};
 use crate::spec::Spec;
+use crate::spec::history::{Operation, Outcome};
 
 /// An operation, with a checker-specific action.
 #[derive(Clone, Debug)]
@@ -76,10 +76,10 @@ pub(super) fn sequential<A>(actions: impl IntoIterator<Item = A>) -> Vec<Call<A>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::Moment;
-    use crate::id::{ClientId, Key, NodeId, OpId};
+    use crate::base::id::{ClientId, Key, NodeId, OpId};
+    use crate::base::time::Instant;
+    use crate::spec::history::Moment;
     use crate::spec::register::{Action, Op, Register, Ret};
-    use crate::time::Instant;
 
     #[test]
     fn simulated_operations_keep_their_positions_and_outcomes() {

@@ -2,7 +2,7 @@
 
 use std::hash::Hash;
 
-use crate::digest::digest_of;
+use crate::base::digest::digest_of;
 
 /// A hash index for values that the caller stores. It numbers them from 0 in insertion order, so no
 /// result depends on the hash function.
@@ -105,7 +105,7 @@ impl<K: Eq + Hash, V: Default> Table<K, V> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng::Seed;
+    use crate::base::rng::Seed;
 
     #[test]
     fn colliding_values_stay_distinct() {

@@ -1,8 +1,8 @@
 //! Election safety, for any protocol that reports its leaders.
 
 use super::invariant::{InvariantViolation, NodeEvent, Property};
-use crate::sorted::Map;
-use crate::view::Subject;
+use crate::base::sorted::Map;
+use crate::facts::view::Subject;
 
 /// At most one leader is elected in an epoch (Ongaro and Ousterhout, "In Search of an
 /// Understandable Consensus Algorithm", §5.2).

@@ -1,5 +1,5 @@
-//! The checks: the protocol's invariants in every state, the history of the clients at the end, and
-//! progress after the heal.
+//! The checkers of histories, the rules of consensus, and the verdicts that they give.
+//! Each is a function of what it is shown, and knows no plan, node type or file format.
 //!
 //! A history can be checked for being [linearizable] for any object that has a specification. This
 //! example is an object that remembers the largest number it was shown, and a history in which it
@@ -10,10 +10,10 @@
 //!
 //! use serde::Serialize;
 //! use shaketable_sim::check::linearizable::{Budget, Linearizability, check};
-//! use shaketable_sim::history::{Moment, Operation, Outcome};
-//! use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
+//! use shaketable_sim::spec::history::{Moment, Operation, Outcome};
+//! use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId};
 //! use shaketable_sim::spec::Spec;
-//! use shaketable_sim::time::Instant;
+//! use shaketable_sim::base::time::Instant;
 //!
 //! #[derive(Clone, Debug)]
 //! struct Max;
@@ -64,30 +64,23 @@
 //! ```
 
 pub mod consistency;
-#[doc(hidden)]
 pub mod intern;
 pub mod invariant;
-#[doc(hidden)]
 pub mod leaders;
 pub mod linearizable;
-#[doc(hidden)]
 pub mod ordered;
 mod packed;
 pub mod transactions;
+mod verdict;
 mod work;
 
-// Checkers that need no search. They are not part of the stable API.
-#[doc(hidden)]
+// Checkers that need no search.
 pub mod bag;
-#[doc(hidden)]
 pub mod bank;
-#[doc(hidden)]
 pub mod call;
-#[doc(hidden)]
 pub mod fencing;
-#[doc(hidden)]
 pub mod log;
-#[doc(hidden)]
 pub mod set;
-#[doc(hidden)]
 pub mod unique;
+
+pub use verdict::{Abort, CHECKS, Indecision, Verdict, Violation};

@@ -1,7 +1,8 @@
 //! Sorting by integer keys, for the checkers' hot paths.
 //!
 //! Each key is packed with the index of its element into a `u128`, so all element types share one
-//! sort. Unlike [`CompactSort`](crate::sort::CompactSort), it makes no dynamic call to compare.
+//! sort. Unlike [`CompactSort`](crate::base::sort::CompactSort), it makes no dynamic call to
+//! compare.
 
 /// Average number of moves per element after which insertion sort gives way to the standard sort.
 const MOVES_PER_ELEMENT: usize = 8;
@@ -101,7 +102,7 @@ fn permute(mut order: Vec<u128>, swap: &mut dyn FnMut(usize, usize)) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng::Seed;
+    use crate::base::rng::Seed;
 
     #[test]
     fn matches_the_standard_stable_sort() {

@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug, Write};
 use std::hash::Hasher;
 
-use crate::digest::Digest;
+use crate::base::digest::Digest;
 
 /// The fingerprint of a value, stored in place of the value.
 pub(super) type Fingerprint = u128;

@@ -34,8 +34,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 
+use crate::base::id::NodeId;
 use crate::check::invariant::InvariantViolation;
-use crate::id::NodeId;
 use crate::node::{Node, Op};
 
 mod fingerprint;

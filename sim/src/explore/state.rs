@@ -6,11 +6,12 @@ use std::rc::Rc;
 
 use super::BoundedModel;
 use super::fingerprint::{Fingerprint, fingerprint_of, fingerprint_of_all};
-use crate::check::invariant::{InvariantViolation, Invariants};
-use crate::id::{ClientId, NodeId, OpId, RequestId};
-use crate::node::{Ctx, Effect, EffectOf, Message, Node, Recovered, Stored};
-use crate::rng::{Seed, Stream};
-use crate::time::Instant;
+use crate::base::id::{ClientId, NodeId, OpId, RequestId};
+use crate::base::rng::{Seed, Stream};
+use crate::base::time::Instant;
+use crate::check::invariant::InvariantViolation;
+use crate::machine::Stored;
+use crate::node::{Ctx, Effect, EffectOf, Invariants, Message, Node, Recovered};
 
 /// Everything that determines the further steps. States share the parts that a step has not
 /// changed.

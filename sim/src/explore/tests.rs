@@ -6,9 +6,11 @@ use serde::Serialize;
 
 use super::state::State;
 use super::*;
-use crate::check::invariant::{Invariants, Property};
-use crate::id::{Key, RequestId};
-use crate::node::{Ctx, Message, Observation, Recovered, Stored};
+use crate::base::id::{Key, RequestId};
+use crate::check::invariant::Property;
+use crate::facts::Observation;
+use crate::machine::Stored;
+use crate::node::{Ctx, Invariants, Message, Recovered};
 use crate::spec::counter::{Action, Counter, Op as CounterOp};
 
 /// A node that adds up the numbers that it receives. It writes down each number that it is asked to
@@ -49,7 +51,7 @@ impl<const COPYABLE: bool> Node for Sums<COPYABLE> {
     type Invariants = Durable;
 
     fn boot(hasty: &bool, disk: Recovered<u64>, ctx: &mut Ctx<'_, Self>) -> Self {
-        ctx.set_timer((), crate::time::Span::millis(1));
+        ctx.set_timer((), crate::base::time::Span::millis(1));
         let intact = |record: &Stored<u64>| match record {
             Stored::Intact(amount) => *amount,
             Stored::Damaged => 0,

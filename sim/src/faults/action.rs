@@ -6,9 +6,9 @@ use super::hosted::applications::{ApplicationFault, Disturbance};
 use super::hosted::{Control, Preemption};
 use super::protocols::Redelivery;
 use super::{DiskAfterCrash, DiskTrouble, LinkRule, MessageFilter, ProcessorTime};
-use crate::id::{Endpoint, NodeId};
-use crate::node::Command;
-use crate::time::Ppm;
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::time::Ppm;
+use crate::facts::Command;
 
 /// The action of the world for a fault, in absolute terms.
 #[derive(Clone, PartialEq, Debug)]

@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::trigger::Trigger;
 use super::{FAULTS, FaultType, InjectedFault, PlannedFault, Start};
+use crate::base::time::{Instant, Span};
 use crate::param::{Args, Entry, Param, ParamError, Raw, RawKind};
-use crate::time::{Instant, Span};
 
 impl PlannedFault {
     /// Creates a fault of this kind. It is injected at the beginning and lasts until the heal,
@@ -15,8 +15,8 @@ impl PlannedFault {
     /// quotes of their own; numbers, lists and tables are written as in JSON.
     ///
     /// ```
-    /// use shaketable_sim::faults::PlannedFault;
-    /// use shaketable_sim::time::Span;
+    /// # use shaketable_sim::faults::PlannedFault;
+    /// # use shaketable_sim::base::time::Span;
     /// let second = Span::secs(1);
     /// let fault = PlannedFault::new("isolate", &[("node", "leader")]).expect("a fault");
     /// let fault = fault.every(second, second.times(3)).lasting(Span::millis(200), second);

@@ -2,15 +2,15 @@
 //!
 //! They are not in [`FAULTS`](super::FAULTS), because users' own faults may have the same names.
 
-pub(crate) mod applications;
+pub mod applications;
 
 use super::settle::{MAX_DOWN, nodes, settle_node, settle_within_budget, whom};
-use super::target::ClusterView;
 use super::{Action, FaultType};
-use crate::id::{ClientId, NodeId};
+use crate::base::id::{ClientId, NodeId};
+use crate::base::rng::{Delay, Stream};
+use crate::base::time::Ppm;
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::{Delay, Stream};
-use crate::time::Ppm;
 
 /// The faults that only programs support.
 pub static HOSTED_FAULTS: [FaultType; 12] = [

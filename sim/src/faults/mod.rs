@@ -24,24 +24,23 @@
 
 use std::fmt;
 
+use crate::base::rng::{Delay, Stream};
+use crate::base::time::{Instant, Ppm, Span};
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Param, Shape};
-use crate::rng::{Delay, Stream};
-use crate::time::{Instant, Ppm, Span};
 
 mod action;
 pub(crate) mod build;
-pub(crate) mod hosted;
+pub mod hosted;
 mod kinds;
-pub(crate) mod protocols;
+pub mod protocols;
 mod settle;
 mod show;
-pub mod target;
 pub mod trigger;
 
 pub use action::Action;
 pub use kinds::FAULTS;
 pub use settle::{ends, links, nodes, settle_node, whom};
-use target::ClusterView;
 use trigger::{ON_MESSAGE, Trigger, WHEN};
 
 /// A kind of fault. Its `Debug` text is its name, because the addresses of its functions differ

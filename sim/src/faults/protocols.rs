@@ -11,9 +11,9 @@
 
 use super::settle::{end, ends, links, nodes, settle_ends, settle_node, whom};
 use super::{Action, FaultType};
-use crate::id::{Endpoint, NodeId};
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::time::{Instant, Span};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape};
-use crate::time::{Instant, Span};
 
 static REDELIVER: [Param; 6] = [
     end("from", "the senders"),

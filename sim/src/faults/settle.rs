@@ -1,11 +1,11 @@
 //! Parameters that several kinds of faults share, and the resolution of their targets.
 
 use super::MessageFilter;
-use super::target::ClusterView;
-use crate::id::{Endpoint, NodeId};
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::rng::Stream;
+use crate::base::sort::CompactSort;
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::Stream;
-use crate::sort::CompactSort;
 
 /// Declares a parameter for the nodes that a fault is about. [`settle_node`] and [`nodes`] expect
 /// the name `node`.
@@ -89,7 +89,7 @@ pub(super) fn settle(
     if ends.is_empty() {
         return None;
     }
-    args.set(name, Value::Target(super::target::Target::exactly(&ends)));
+    args.set(name, Value::Target(crate::param::target::Target::exactly(&ends)));
     Some(ends)
 }
 

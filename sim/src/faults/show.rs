@@ -2,9 +2,9 @@
 
 use super::trigger::{Occasion, Phase, State, Trigger};
 use super::{PlannedFault, Start};
-use crate::node::Role;
+use crate::base::time::{Instant, Span};
+use crate::facts::Role;
 use crate::param::{Args, Value};
-use crate::time::{Instant, Span};
 
 impl PlannedFault {
     /// Returns all keys of the fault's table: those of its kind, and those that say when it is

@@ -5,13 +5,12 @@
 //! - The node that it is about can be the target, as `it`. Of a message, `it` is the receiver and
 //!   `sender` the sender.
 
-use super::target::{ClusterView, Target};
-use crate::coverage::Coverage;
-use crate::id::{Endpoint, NodeId};
-use crate::node::{Observation, Role};
+use crate::base::id::{Endpoint, NodeId};
+use crate::facts::{Observation, Role};
+use crate::param::target::{ClusterView, Target};
 use crate::param::{Args, DefaultValue, Param, Shape};
 
-pub use super::target::Subject;
+pub use crate::param::target::Subject;
 
 /// The occasion on which a leader advances while another node still leads an earlier epoch. That
 /// node is `it`, and the new leader is `sender`.
@@ -176,15 +175,9 @@ pub(crate) struct Passing {
 /// The counters that a [`State`] compares.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Counters {
-    commits: u64,
-    leader_changes: u64,
-    completed_ops: u64,
-}
-
-impl Counters {
-    pub(crate) fn of(&Coverage { commits, leader_changes, completed_ops, .. }: &Coverage) -> Counters {
-        Counters { commits, leader_changes, completed_ops }
-    }
+    pub(crate) commits: u64,
+    pub(crate) leader_changes: u64,
+    pub(crate) completed_ops: u64,
 }
 
 impl Trigger {
@@ -224,7 +217,7 @@ impl State {
     }
 
     /// Returns whether the cluster has made enough progress since the fault was last injected.
-    pub(crate) fn reached(&self, now: &Coverage, since: &Counters) -> bool {
+    pub(crate) fn reached(&self, now: Counters, since: &Counters) -> bool {
         let more = |wanted: Option<u64>, now: u64, since: u64| wanted.is_none_or(|wanted| now >= since + wanted);
         more(self.committed, now.commits, since.commits)
             && more(self.leader_changes, now.leader_changes, since.leader_changes)

@@ -2,6 +2,8 @@
 
 use serde::Serialize;
 
+use crate::machine::Stored;
+
 /// The content of a disk, as a booting node finds it.
 #[derive(Clone, Debug)]
 pub struct Recovered<R> {
@@ -20,16 +22,6 @@ impl<R> Recovered<R> {
             .into_iter()
             .filter_map(|record| if let Stored::Intact(record) = record { Some(record) } else { None })
     }
-}
-
-/// A record as it is read back.
-#[derive(Clone, PartialEq, Eq, Debug, Hash)]
-pub enum Stored<R> {
-    /// The record as it was written.
-    Intact(R),
-    /// The checksum does not match: a crash tore the last record while it was being written, or the
-    /// record has rotted at rest.
-    Damaged,
 }
 
 /// A disk error.

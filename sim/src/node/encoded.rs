@@ -4,15 +4,14 @@ use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
-use crate::size::feed_json;
+use crate::base::size::feed_json;
 
 /// A value of somebody else's type, as content of messages and records: [`Data`](crate::spec::Data)
 /// must be hashed, and most published types only implement `Serialize`.
 ///
 /// ```
-/// use shaketable_sim::node::{Encoded, Message};
+/// # use shaketable_sim::node::{Encoded, Message};
 /// # #[derive(Clone, Debug, serde::Serialize)] struct Heartbeat { term: u64 }
-///
 /// /// `Heartbeat` comes from another crate, and does not implement `Hash`.
 /// #[derive(Clone, Debug, Hash, serde::Serialize)]
 /// enum Msg {
@@ -45,7 +44,7 @@ impl<T: Serialize> Hash for Encoded<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::digest::digest_of;
+    use crate::base::digest::digest_of;
 
     #[test]
     fn values_that_differ_have_other_hashes() {

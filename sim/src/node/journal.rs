@@ -8,7 +8,8 @@
 //!   takes more than a journal (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based
 //!   Storage", FAST 2018, §3.3.3), so no shipped protocol tolerates it.
 
-use super::{Recovered, Stored};
+use super::Recovered;
+use crate::machine::Stored;
 
 /// The notes of a node that finds its promises lost.
 pub struct Lost {

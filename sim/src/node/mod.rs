@@ -1,55 +1,54 @@
-//! A node: a function from events to effects.
-//!
-//! A protocol implements [`Node`]. Its handlers are called with what happened, change the state of
-//! the node, and ask for effects through [`Ctx`]; they have no clock, no randomness and no I/O of
-//! their own. The world carries out the effects in the order in which they were asked for, and may
-//! crash the node between any two of them.
-//!
-//! A handler may rely on this:
-//! - A crash drops the node. A restart is [`Node::boot`] with what the disk kept, so volatile state
-//!   cannot survive.
-//! - A [written](Ctx::write) record is durable once a sync has returned, and not before.
-//!   [`Ctx::after_sync`] holds effects back until everything written so far is durable.
-//! - A message to another node may be lost, delayed, duplicated and overtaken. A message to the
-//!   node itself is none of these: it arrives at the same instant, after what was already due,
-//!   unless the node crashes first.
-//! - A timer that is set again is replaced. Timers end with the incarnation of the node.
+//! What a protocol implements and calls: [`Node`], its [`Ctx`] and its [`Invariants`].
+//! [`hosted`] has the further interfaces of nodes that run unmodified programs.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use crate::id::{NodeId, RequestId};
+use crate::base::id::{NodeId, RequestId};
+use crate::base::time::{Instant, Ppm, Span};
+use crate::facts::view::View;
+use crate::facts::{Cluster, Command, Milestone, Observation, VoterSet};
 use crate::spec::{Data, Spec};
-use crate::time::{Instant, Ppm, Span};
-use crate::view::View;
 
-mod command;
 mod ctx;
 mod disk;
 mod encoded;
+pub mod groups;
+pub mod hosted;
+mod invariants;
 pub mod journal;
-mod members;
 mod message;
-mod observation;
 
-pub use command::Command;
-pub(crate) use command::{ABORTED_CHANGE, CHANGED_MEMBERS, IGNORED_COMMAND};
 pub use ctx::{Ctx, Effect, EffectOf};
-pub use disk::{DiskError, Recovered, Stored};
+pub use disk::{DiskError, Recovered};
 pub use encoded::Encoded;
-pub use members::{Cluster, VoterSet};
+pub use invariants::{Excess, Invariants, NoInvariants};
 pub use message::{Message, NoMessage};
-pub use observation::{Observation, Role};
 
 /// A protocol, as seen by the simulator: one server of it.
 ///
-/// ```
-/// use shaketable_sim::check::invariant::NoInvariants;
-/// use shaketable_sim::id::{NodeId, RequestId};
-/// use shaketable_sim::node::{Ctx, Message, Node, Observation, Op, Recovered};
-/// use shaketable_sim::spec::{Objects, Spec, counter::Counter};
+/// The handlers are called with what happened, change the state of
+/// the node, and ask for effects through [`Ctx`]; they have no clock, no randomness and no I/O of
+/// their own. The world carries out the effects in the order in which they were asked for, and may
+/// crash the node between any two of them.
 ///
+/// A handler may rely on this:
+/// - A crash drops the node. A restart is [`Node::boot`] with what the disk kept, so volatile state
+///   cannot survive.
+/// - A [written](Ctx::write) record is durable once a sync has returned, and not before.
+///   [`Ctx::after_sync`] holds effects back until everything written so far is durable.
+/// - A message to another node may be lost, delayed, duplicated and overtaken. A message to the
+///   node itself is none of these: it arrives at the same instant, after what was already due,
+///   unless the node crashes first.
+/// - A timer that is set again is replaced. Timers end with the incarnation of the node.
+///
+/// ```
+/// # use shaketable_sim::node::NoInvariants;
+/// # use shaketable_sim::base::id::{NodeId, RequestId};
+/// # use shaketable_sim::node::{Ctx, Message, Node, Op, Recovered};
+/// # use shaketable_sim::facts::Observation;
+/// # use shaketable_sim::spec::{Objects, Spec, counter::Counter};
 /// /// A counter on one server: every other node sends its clients there.
 /// #[derive(Clone)]
 /// struct Lonely(Objects<Counter>);
@@ -103,7 +102,7 @@ pub trait Node: Sized + Clone + 'static {
     /// The service that clients use.
     type Service: Spec;
     /// The properties that must hold in every state that the nodes reach.
-    type Invariants: crate::check::invariant::Invariants<Self>;
+    type Invariants: Invariants<Self>;
 
     /// Steps inside a node that nobody outside can see, and whose number a run should be able to
     /// show: see [`Ctx::reached`].
@@ -128,8 +127,7 @@ pub trait Node: Sized + Clone + 'static {
 
     /// The checks of a consensus group that this type has without asking for them.
     #[doc(hidden)]
-    const CONSENSUS_CHECKS: crate::protocol::internal::ConsensusChecks =
-        crate::protocol::internal::ConsensusChecks::NONE;
+    const CONSENSUS_CHECKS: crate::facts::ConsensusChecks = crate::facts::ConsensusChecks::NONE;
 
     /// The operator commands of the consensus crate that this type hosts, if it hosts one.
     #[doc(hidden)]
@@ -179,30 +177,30 @@ pub trait Node: Sized + Clone + 'static {
     /// Returns what the programs of a hosted node have reported in the last handler.
     #[doc(hidden)]
     #[inline(always)]
-    fn take_properties(&mut self) -> Option<Vec<crate::properties::PropertyEvent>> {
+    fn take_properties(&mut self) -> Option<Vec<crate::result::properties::PropertyEvent>> {
         None
     }
 
     /// Returns the life-cycle events of a hosted node's last handler.
     #[doc(hidden)]
     #[inline(always)]
-    fn take_program_events(&mut self) -> Option<Vec<crate::protocol::internal::ProgramEvent>> {
+    fn take_program_events(&mut self) -> Option<Vec<crate::node::hosted::ProgramEvent>> {
         None
     }
 
     /// Resets the state that hosted nodes share.
     #[doc(hidden)]
-    fn before_hosted_run(_: &Self::Config, _: crate::rng::Seed) {}
+    fn before_hosted_run(_: &Self::Config, _: crate::base::rng::Seed) {}
 
     /// Returns the times at which a run of hosted nodes is reseeded, each with a salt.
     #[doc(hidden)]
-    fn hosted_reseeds(_: &Self::Config) -> &[(crate::time::Instant, u64)] {
+    fn hosted_reseeds(_: &Self::Config) -> &[(crate::base::time::Instant, u64)] {
         &[]
     }
 
     /// Returns the handler of application faults, which hosted nodes share.
     #[doc(hidden)]
-    fn hosted_fault_handler(_: &Self::Config) -> Option<&dyn crate::protocol::internal::FaultHandler> {
+    fn hosted_fault_handler(_: &Self::Config) -> Option<&dyn crate::node::hosted::FaultHandler> {
         None
     }
 
@@ -212,7 +210,7 @@ pub trait Node: Sized + Clone + 'static {
 
     /// Returns the disk of a hosted node.
     #[doc(hidden)]
-    fn storage(&self) -> Option<&dyn crate::protocol::internal::Storage> {
+    fn storage(&self) -> Option<&dyn crate::node::hosted::Storage> {
         None
     }
 
@@ -318,8 +316,8 @@ pub trait Node: Sized + Clone + 'static {
     /// the default, if nothing does.
     ///
     /// If clocks have broken the bound, a wrong response that relied on them proves nothing: the
-    /// verdict is that an [assumption was exceeded](crate::run::Verdict::AssumptionExceeded). Which
-    /// responses those are, [`Node::lease_reads`] says.
+    /// verdict is that an [assumption was exceeded](crate::check::Verdict::AssumptionExceeded).
+    /// Which responses those are, [`Node::lease_reads`] says.
     fn clock_bound(config: &Self::Config) -> Option<Ppm> {
         let _ = config;
         None
@@ -345,8 +343,9 @@ pub trait Node: Sized + Clone + 'static {
     }
 
     /// Returns whether a node whose disk was lost or damaged has everything again that others rely
-    /// on. It is asked once the node has been [faulty](Role::Faulty) and is no longer: until then,
-    /// no quorum can count on it. By default, it has everything as soon as it is no longer faulty.
+    /// on. It is asked once the node has been [faulty](crate::facts::Role::Faulty) and is no
+    /// longer: until then, no quorum can count on it. By default, it has everything as soon as it
+    /// is no longer faulty.
     fn is_restored(&self) -> bool {
         true
     }
@@ -382,7 +381,7 @@ pub trait Node: Sized + Clone + 'static {
     }
 
     /// Shows the node's logs, keys and ring, from which failures draw their figures. It is called
-    /// only in traced runs, after each event. See [`view`](crate::view).
+    /// only in traced runs, after each event. See [`view`](crate::facts::view).
     fn show(&self, view: &mut View<'_>) {
         let _ = view;
     }
@@ -393,16 +392,6 @@ pub type Op<N> = <<N as Node>::Service as Spec>::Op;
 
 /// The results of a node's service.
 pub type Ret<N> = <<N as Node>::Service as Spec>::Ret;
-
-/// A step inside a node: a snapshot installed, a read answered by lease. Runs count these, and a
-/// scenario can demand them in `[expect] reach`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Milestone {
-    /// The name in scenario files, in the plural: `snapshots-installed`.
-    pub name: &'static str,
-    /// The step that is counted, in a sentence.
-    pub doc: &'static str,
-}
 
 /// How a protocol answers reads by a lease.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

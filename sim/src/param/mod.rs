@@ -1,4 +1,5 @@
-//! Parameters: the keys of scenario files, declared once.
+//! Parameters: the keys of scenario files, declared once, and their typed values. These include the
+//! [`target`]s that select nodes.
 //!
 //! Protocols, faults, workloads and the sections of a scenario each declare a table of [`Param`]s.
 //! The loader's diagnostics, the JSON Schema, `explain` and the files of saved cases all come from
@@ -7,14 +8,15 @@
 use std::fmt;
 use std::ops::{Range, RangeInclusive};
 
-use crate::faults::target::Target;
-use crate::rng::Delay;
-use crate::time::{Ppm, Span};
+use crate::base::rng::Delay;
+use crate::base::time::{Ppm, Span};
+use target::Target;
 
 mod near;
 mod parse;
 mod raw;
 mod show;
+pub mod target;
 mod words;
 
 pub use near::{nearest, suggest};
@@ -318,3 +320,14 @@ impl fmt::Display for ParamError {
 }
 
 impl std::error::Error for ParamError {}
+
+/// Checks that no parameter has the name of a common key in the same table.
+///
+/// # Panics
+/// If one has.
+pub fn refuse_common(params: &[Param], common: &[Param], whose: &str) {
+    let taken = params.iter().map(|param| param.name).find(|name| common.iter().any(|common| common.name == *name));
+    if let Some(name) = taken {
+        panic!("`{name}` is a key of {whose}");
+    }
+}

@@ -9,7 +9,7 @@ const LONGEST: usize = 64;
 /// contained in it.
 ///
 /// ```
-/// use shaketable_sim::param::nearest;
+/// # use shaketable_sim::param::nearest;
 /// assert_eq!(nearest("elecion-timeout", ["read", "election-timeout"]), Some("election-timeout"));
 /// assert_eq!(nearest("timeout", ["read", "election-timeout"]), Some("election-timeout"));
 /// assert_eq!(nearest("colour", ["read", "election-timeout"]), None);
@@ -36,7 +36,7 @@ pub fn nearest<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Opt
 /// Returns help for a name that is not among `known`: the nearest of them, or all.
 ///
 /// ```
-/// use shaketable_sim::param::suggest;
+/// # use shaketable_sim::param::suggest;
 /// assert_eq!(suggest("fif", ["any", "fifo"]), "did you mean `fifo`?");
 /// assert_eq!(suggest("sorted", ["any", "fifo"]), "known here: `any`, `fifo`");
 /// ```

@@ -6,13 +6,13 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
+use super::target::Target;
 use super::{
-    Args, DefaultValue, Entry, Literal, Param, ParamError, Raw, RawKind, Shape, Shift, Value, nearest, suggest,
+    Args, DefaultValue, Entry, Literal, Param, ParamError, Raw, RawKind, Shape, Shift, Value, nearest, suggest, target,
 };
-use crate::faults::target::{self, Target};
-use crate::rng::Delay;
-use crate::text::first_chars;
-use crate::time::{ParseQuantityError, Ppm, Span};
+use crate::base::rng::Delay;
+use crate::base::text::first_chars;
+use crate::base::time::{ParseQuantityError, Ppm, Span};
 
 /// Reads a table whose keys are declared in any of `params`.
 ///

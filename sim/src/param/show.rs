@@ -3,10 +3,10 @@
 use std::fmt::{self, Display, Formatter};
 use std::str::FromStr;
 
+use super::target::Target;
 use super::{Args, Value};
-use crate::faults::target::Target;
-use crate::rng::Delay;
-use crate::time::{ParseQuantityError, Span};
+use crate::base::rng::Delay;
+use crate::base::time::{ParseQuantityError, Span};
 
 /// A signed span, in nanoseconds. Written `+50ms`, `-3s`, `0s`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -2,6 +2,7 @@
 
 use super::guarantee::{EVENTUAL, ISOLATION_LEVELS, LEVELS};
 use super::{Plan, stated};
+use crate::check::transactions::{Isolation, Level};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 
 /// `[check]`.
@@ -154,6 +155,14 @@ impl HistoryCheck {
 }
 
 impl CheckPlan {
+    /// Returns the isolation level that transactions must satisfy.
+    pub fn isolation(&self) -> Isolation {
+        let HistoryCheck::Isolation(name) = self.history else {
+            return Isolation::Level(Level::StrictSerializable);
+        };
+        Isolation::named(name).expect("`isolation` is one of the levels")
+    }
+
     /// Reads the values of [`CHECK`].
     pub fn from_args(args: &Args) -> CheckPlan {
         let invariants = match args.names("invariants") {

@@ -1,13 +1,13 @@
 //! The clients and their workload: `[clients]`.
 
+use super::script::Scripted;
 use super::stated;
+use super::workload::WorkloadType;
+use crate::base::rng::Delay;
+use crate::base::time::{Instant, Span};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::Delay;
-use crate::script::Scripted;
 use crate::spec::Spec;
 use crate::spec::any::Any;
-use crate::time::{Instant, Span};
-use crate::workload::WorkloadType;
 
 /// `[clients]`. A workload's own parameters stand in the same table.
 pub static CLIENTS: &[Param] = &[

@@ -1,8 +1,8 @@
 //! The network, the disks and the clocks without faults: `[network]`, `[disk]` and `[clock]`.
 
+use crate::base::rng::Delay;
+use crate::base::time::{Ppm, Span};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::Delay;
-use crate::time::{Ppm, Span};
 
 /// `[network]`.
 pub static NETWORK: &[Param] = &[

@@ -1,9 +1,9 @@
 //! The keys of `[expect]` that every run is checked against: bounds on figures, and a sequence.
 
 use super::Plan;
+use super::bound::{Bound, Origin};
+use super::figure::PERCENTILES;
 use super::sequence::Item;
-use crate::availability::PERCENTILES;
-use crate::figures::bound::{Bound, Origin};
 use crate::param::{Args, Value};
 
 /// The key of the longest outage that a run may have.
@@ -107,7 +107,7 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Span;
+    use crate::base::time::Span;
 
     #[test]
     fn bounds_are_written_as_they_were_read() {

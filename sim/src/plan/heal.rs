@@ -1,9 +1,9 @@
 //! The end of the faults, and the time for recovery: `[heal]`.
 
 use super::{Plan, stated};
+use crate::base::time::{Instant, Span};
 use crate::faults::{PlannedFault, Start};
 use crate::param::{Args, DefaultValue, Param, Shape, Value};
-use crate::time::{Instant, Span};
 
 /// `[heal]`.
 pub static HEAL: &[Param] = &[

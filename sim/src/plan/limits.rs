@@ -1,8 +1,8 @@
 //! The limits on the cost of a run: `[limits]`.
 
 use super::{Plan, stated};
+use crate::base::time::{Instant, Span};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::time::{Instant, Span};
 
 /// The time before storage is compacted, so that short runs test a protocol without snapshots.
 const SHORT_RUN: Span = Span::secs(60);

@@ -1,25 +1,28 @@
-//! The plan of a run: everything about it except its protocol and its seed.
+//! The plan of a run: everything about it except its protocol and its seed. Its clients follow a
+//! [`workload`] or a [`script`], and a [`swarm`] varies it with each seed.
 //!
 //! Each section of a scenario file has one file here. It declares the keys, has the struct that
 //! holds their values, and reads and writes that struct. Writing destructures it without `..`, so
 //! that the compiler reports a field that is not written.
 
+use crate::base::rng::Seed;
+use crate::base::time::Span;
 use crate::faults::PlannedFault;
 use crate::param::{Args, Value};
-use crate::rng::Seed;
-use crate::time::Span;
 
+pub mod bound;
 mod check;
 mod clients;
 mod environment;
-#[doc(hidden)]
 pub mod expect;
-#[doc(hidden)]
+pub mod figure;
 pub mod guarantee;
 mod heal;
 mod limits;
-#[doc(hidden)]
+pub mod script;
 pub mod sequence;
+pub mod swarm;
+pub mod workload;
 
 pub use check::{CHECK, CheckPlan, HistoryCheck};
 pub use clients::{CLIENTS, ClientPlan, client_keys};
@@ -59,8 +62,8 @@ pub struct Plan {
     pub expect: Expectations,
     /// The figures that the table of a sweep shows.
     pub columns: Vec<String>,
-    /// Whether to record the [abstract states](crate::run::Run::states) that the run reaches. This
-    /// does not affect the run.
+    /// Whether to record the [abstract states](crate::result::Run::states) that the run reaches.
+    /// This does not affect the run.
     pub states: bool,
     /// The point from which randomness is drawn from another seed, if there is one.
     pub fork: Option<Fork>,
@@ -81,8 +84,8 @@ impl Plan {
     /// clients invoke what the run's workload draws.
     ///
     /// ```
-    /// use shaketable_sim::plan::{Heal, Plan};
-    /// use shaketable_sim::time::{Instant, Span};
+    /// # use shaketable_sim::plan::{Heal, Plan};
+    /// # use shaketable_sim::base::time::{Instant, Span};
     /// let mut plan = Plan::without_faults(5, Span::secs(30));
     /// plan.clients.count = 4;
     /// plan.heal = Some(Heal::new(Instant::ZERO + Span::secs(20), Span::secs(8)));
@@ -115,10 +118,10 @@ fn stated(values: impl IntoIterator<Item = (&'static str, Option<Value>)>) -> Ar
 
 #[cfg(test)]
 mod tests {
+    use super::workload::WORKLOADS;
     use super::*;
-    use crate::check::transactions::{Isolation, Level};
+    use crate::check::transactions::Level;
     use crate::param::Shape;
-    use crate::workload::WORKLOADS;
 
     #[test]
     fn every_level_of_the_table_is_one_of_the_check() {
@@ -127,7 +130,7 @@ mod tests {
         let level = |&(name, _): &(&'static str, _)| {
             let mut plan = Plan::without_faults(3, Span::secs(1));
             plan.check.history = HistoryCheck::Isolation(name);
-            Isolation::of(&plan.check).implied()
+            plan.check.isolation().implied()
         };
         let strongest_first: Vec<Level> = Level::ALL.into_iter().rev().collect();
         assert_eq!(names.iter().map(level).collect::<Vec<_>>()[..Level::ALL.len()], strongest_first);

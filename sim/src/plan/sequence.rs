@@ -3,9 +3,9 @@
 //! An event has the conditions of a [trigger](crate::faults::trigger), or is the result of an
 //! operation.
 
-use crate::faults::target::Target;
+use crate::base::id::{Endpoint, NodeId, OpId};
 use crate::faults::trigger::{ON_MESSAGE, Trigger, WHEN};
-use crate::id::{Endpoint, NodeId, OpId};
+use crate::param::target::Target;
 use crate::param::{Args, DefaultValue, Param, Shape, Value};
 
 /// The key in `[expect]`, and the name of the check.

@@ -7,24 +7,24 @@ use std::ops::{Bound, RangeBounds};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use crate::check::invariant::{Excess, Invariants, Property};
-use crate::faults::target;
-use crate::id::{NodeId, OpId};
-use crate::node::Node;
-use crate::param::{Args, Param, ParamError};
+use crate::base::id::{NodeId, OpId};
+use crate::base::rng::Stream;
+use crate::check::invariant::Property;
+use crate::node::{Excess, Invariants, Node};
+use crate::param::{Args, Param, ParamError, target};
 use crate::plan::Plan;
-use crate::rng::Stream;
+use crate::plan::swarm::TunableParam;
+use crate::plan::workload::Workload;
 use crate::spec::Spec;
-use crate::swarm::TunableParam;
-use crate::workload::Workload;
 use crate::world::NodeType;
 
-use super::hooks::{EditConfig, NodeInvariant};
-use super::hosting::Hosting;
-use super::kinds::{Duty, Kind, Size};
+use super::kinds::{Kind, Size};
 use super::recipe::{Recipe, WrapWorkload};
 use super::service::Service;
 use super::{FaultModel, ProtocolType, Tolerates};
+use crate::node::groups::Duty;
+use crate::node::hosted::Hosting;
+use crate::world::hooks::{EditConfig, NodeInvariant};
 
 /// A protocol whose servers are nodes of type `N`, as scenario files see it.
 ///
@@ -32,10 +32,11 @@ use super::{FaultModel, ProtocolType, Tolerates};
 /// default.
 ///
 /// ```
-/// # use shaketable_sim::{check::invariant::NoInvariants, id::*, node::*, protocol::Protocol, spec::{Objects, register::Register}};
-/// # #[derive(Clone, Debug, Hash, serde::Serialize)]
-/// # enum NoMessage {}
-/// # impl Message for NoMessage { fn kind(&self) -> &'static str { match *self {} } }
+/// # use shaketable_sim::base::id::*;
+/// # use shaketable_sim::node::*;
+/// # use shaketable_sim::protocol::Protocol;
+/// # use shaketable_sim::spec::Objects;
+/// # use shaketable_sim::spec::register::Register;
 /// # #[derive(Clone)]
 /// # struct Server { registers: Objects<Register>, writes: u64 }
 /// # impl Node for Server {
@@ -46,10 +47,7 @@ use super::{FaultModel, ProtocolType, Tolerates};
 /// #     type Service = Register;
 /// #     type Invariants = NoInvariants;
 /// #     fn boot(_: &(), _: Recovered<()>, _: &mut Ctx<'_, Self>) -> Self { Server { registers: Objects::default(), writes: 0 } }
-/// #     fn on_message(&mut self, _: NodeId, msg: NoMessage, _: &mut Ctx<'_, Self>) { match msg {} }
 /// #     fn on_request(&mut self, id: RequestId, op: Op<Self>, ctx: &mut Ctx<'_, Self>) { let ret = self.registers.apply(&op); ctx.reply(id, ret) }
-/// #     fn on_timer(&mut self, _: (), _: &mut Ctx<'_, Self>) {}
-/// #     fn observe(&self) -> Observation { Observation::default() }
 /// # }
 /// let alone = Protocol::<Server>::new("alone", "registers on one server", |_args| ())
 ///     .invariant("few-writes", "there are at most a thousand writes", |id, server| {
@@ -321,7 +319,9 @@ impl<N: Node<Service: Service>> Protocol<N> {
     /// left. Faults can target all of them by the name, or some as in `random(NAME)`.
     ///
     /// ```no_run
-    /// # use shaketable_sim::{node::Node, protocol::{Duty, Protocol, Service}};
+    /// # use shaketable_sim::node::Node;
+    /// # use shaketable_sim::node::groups::Duty;
+    /// # use shaketable_sim::protocol::{Protocol, Service};
     /// # fn vault<N: Node<Service: Service>>(vault: Protocol<N>) -> Protocol<N> {
     /// vault.kind("registry", "knows who is the primary", 1..=1, Duty::Up).kind("store", "has the accounts", 2..=9, Duty::CatchUp)
     /// # }

@@ -1,13 +1,13 @@
 //! Guarantees that hold only under conditions, and faults beyond the fault model.
 
 use super::{Protocol, Service};
+use crate::base::time::Span;
 use crate::faults::protocols::is_redelivery;
 use crate::faults::{PlannedFault, Start};
 use crate::node::Node;
 use crate::param::Args;
 use crate::plan::guarantee::LEADER_STABILITY;
 use crate::plan::{HistoryCheck, Plan};
-use crate::time::Span;
 
 /// The number of late elections that a stable leadership allows. A slow membership change or a
 /// slow snapshot transfer can still cause one long after the heal.
@@ -117,6 +117,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
 /// A guarantee with its conditions.
 #[derive(Clone, Copy, Debug)]
 pub struct Conditional {
+    /// What the protocol guarantees.
     pub guarantee: Guarantee,
     /// The conditions, in a sentence.
     pub doc: &'static str,
@@ -125,7 +126,9 @@ pub struct Conditional {
 
 /// A run that meets the conditions of a guarantee.
 pub struct Restricted {
+    /// The protocol's parameters in that run.
     pub args: Args,
+    /// Its plan.
     pub plan: Plan,
     /// The top-level keys and the tables of the plan that had to change. Faults are `fault`.
     pub tables: Vec<&'static str>,

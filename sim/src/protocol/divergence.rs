@@ -4,10 +4,10 @@ use std::cmp::Reverse;
 
 use serde_json::Value;
 
-use crate::id::NodeId;
-use crate::sort::CompactSort;
-use crate::sorted::Set;
-use crate::text::{and_more, first_chars};
+use crate::base::id::NodeId;
+use crate::base::sort::CompactSort;
+use crate::base::sorted::Set;
+use crate::base::text::{and_more, first_chars};
 
 /// Maximum number of differences shown for a group, and of elements in one difference.
 const MAX_SHOWN: usize = 5;

@@ -9,12 +9,31 @@ use super::Protocol;
 use super::builder::downcast;
 use super::divergence::describe;
 use super::service::Service;
-use crate::id::NodeId;
+use crate::base::id::NodeId;
+use crate::facts::ConsensusChecks;
 use crate::node::Node;
 use crate::param::{Value, suggest};
 use crate::plan::guarantee::{CONVERGENCE, LEVELS};
 
 impl<N: Node<Service: Service>> Protocol<N> {
+    /// Declares that the nodes form one consensus group, and checks what [`Node::observe`] reports:
+    ///
+    /// - `invariant/election-safety`: no two nodes lead the same epoch, even at different times. If
+    ///   a ballot includes the id of its proposer, so must the epoch. Epoch 0 is not checked.
+    /// - `liveness/rejoin`: no member remains a candidate after the heal.
+    #[must_use]
+    pub fn consensus(self) -> Self {
+        self.consensus_checks(ConsensusChecks::ALL)
+    }
+
+    /// Selects the checks of a consensus group.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn consensus_checks(mut self, checks: ConsensusChecks) -> Self {
+        self.recipe.hooks.consensus = Some(checks);
+        self
+    }
+
     /// Declares what all built-in protocols do: they report every membership change.
     #[doc(hidden)]
     #[must_use]

@@ -1,27 +1,9 @@
 //! Node kinds: consecutive ranges of nodes with the same job, such as servers and agents.
 
 use super::Misfits;
-use super::groups::GroupRules;
-use crate::faults::target::Target;
-use crate::id::NodeId;
+use crate::base::id::NodeId;
+use crate::node::groups::{Duty, GroupRules, NodeGroup};
 use crate::param::{Args, ParamError};
-
-/// What must hold for nodes of a kind after the heal.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Duty {
-    /// The nodes hold replicas: a majority of them must work, and each must catch up with what was
-    /// decided.
-    CatchUp,
-    /// The nodes hold no replicas, but the cluster does not serve without a majority of them: each
-    /// must be up. An example is a view service.
-    Up,
-    /// Nothing: the cluster serves without them.
-    Nothing,
-    /// The requirements of [`Node::replicas`](crate::node::Node::replicas) and
-    /// [`Node::other_quorums`](crate::node::Node::other_quorums), for non-majority quorums.
-    Custom,
-}
 
 /// A declared node kind.
 #[derive(Clone, Copy)]
@@ -37,24 +19,6 @@ pub(super) enum Size {
     /// Both bounds are inclusive.
     Between(usize, usize),
     FromParams(fn(&Args) -> usize),
-}
-
-/// The nodes of one kind in a run.
-pub(crate) struct NodeGroup {
-    pub(crate) name: &'static str,
-    pub(crate) duty: Duty,
-    pub(crate) rules: GroupRules,
-    pub(crate) members: Vec<NodeId>,
-}
-
-/// The targets that can be restricted to a kind, as in `random(agent)`.
-pub(super) const SELECTORS: [&str; 4] = ["random", "minority", "majority", "some"];
-
-/// Splits `random(agent)` into its target and the name of its kind.
-pub(crate) fn parse_selector(word: &str) -> Option<(Target, &str)> {
-    let (selector, kind) =
-        word.strip_suffix(')')?.split_once('(').filter(|(selector, _)| SELECTORS.contains(selector))?;
-    Some((selector.parse().ok()?, kind))
 }
 
 impl Kind {

@@ -7,57 +7,45 @@ use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use crate::base::rng::Seed;
+use crate::check::CHECKS;
 use crate::check::invariant::Property;
+use crate::facts::Milestone;
 use crate::faults::protocols::is_redelivery;
-use crate::node::Milestone;
+use crate::param::refuse_common;
 use crate::param::{Args, Param, ParamError, Value};
 use crate::plan::client_keys;
+use crate::plan::script::Scripted;
+use crate::plan::swarm::{FaultModel, TunableParam};
+use crate::plan::workload::Workload;
 use crate::plan::{CLIENTS, Plan};
-use crate::rng::Seed;
-use crate::run::{Checkpoint, Run};
-use crate::script::Scripted;
+use crate::result::{Checkpoint, Run};
 use crate::spec::Spec;
-use crate::swarm::{FaultModel, TunableParam};
 use crate::trace::{Sink, TextSink, json};
-use crate::workload::Workload;
 use crate::world::{Continuation, Watch};
-use internal::{AnyService, Bug, CHECKS, Line, Op, WorkloadType, refuse_common, shipped_workloads};
 
 mod builder;
-#[allow(missing_docs)] // The undocumented items are exported only through `internal`.
 mod conditions;
-pub(crate) mod consensus;
-pub(crate) mod crash_site;
+mod declarations;
 mod divergence;
-#[doc(hidden)]
-#[allow(missing_docs)]
-pub mod groups;
+mod groups;
 mod guarantees;
-pub(crate) mod hooks;
-#[allow(missing_docs)] // Exported only through `internal`.
-pub(crate) mod hosting;
-#[doc(hidden)]
-pub mod internal;
-pub(crate) mod kinds;
+mod kinds;
 mod modes;
-pub(crate) mod node_names;
-pub(crate) mod programs;
 mod recipe;
-#[allow(missing_docs)] // As above, except for `Service`.
 mod service;
 mod simulator;
-mod storage;
 #[cfg(test)]
 mod tests;
-#[allow(missing_docs)] // Exported only through `internal`.
 mod workload;
 
 pub use builder::Protocol;
-pub use conditions::{ExtraFault, Guarantee};
-pub use kinds::Duty;
+pub use conditions::{Conditional, ExtraFault, Guarantee, Restricted};
+pub use declarations::{Bug, HuntProfile};
 pub use modes::Mode;
-pub use service::Service;
-pub use simulator::{Setting, Simulator};
+pub use service::{AnyService, Op, Ret, Service};
+pub use simulator::{HistoryCheck, Setting, Simulator};
+pub use workload::{Line, WorkloadType, shipped_workloads};
 
 /// The default of [`FaultModel`], in a sentence.
 const DEFAULT_FAULT_MODEL: &str = "any number of nodes temporarily down, paused or isolated, with their disks intact; any message loss, delay, \
@@ -90,7 +78,7 @@ pub struct ProtocolType {
     /// Whether `messages` is known to be complete.
     pub lists_all_messages: bool,
     /// The names of its nodes, besides `n1`, `n2` and so on.
-    pub node_names: node_names::NodeNames,
+    pub node_names: crate::node::hosted::NodeNames,
     /// The properties that it promises.
     pub properties: Vec<Property>,
     /// The names of the properties that are checked only after a heal.
@@ -114,7 +102,7 @@ pub struct ProtocolType {
     /// Its own workloads. The first is the default.
     pub workloads: Vec<WorkloadType>,
     /// The declarations that only generated runs use.
-    pub hunt: internal::HuntProfile,
+    pub hunt: HuntProfile,
     /// Whether the builder was given no fault model.
     pub has_default_fault_model: bool,
     /// Whether clients run on machines of their own.
@@ -155,7 +143,7 @@ impl ProtocolType {
             numbered_targets: Vec::new(),
             seed_param: None,
             check_obstacles: Vec::new(),
-            hunt: internal::HuntProfile::default(),
+            hunt: HuntProfile::default(),
             has_default_fault_model: false,
             hosted: false,
             selectors: Vec::new(),
@@ -223,7 +211,7 @@ impl ProtocolType {
 
     /// Returns whether a word is a numbered target, or selects among one: `random(rack(2))`.
     pub fn has_numbered_target(&self, word: &str) -> bool {
-        let name = kinds::parse_selector(word).map_or(word, |(_, name)| name);
+        let name = crate::node::groups::parse_selector(word).map_or(word, |(_, name)| name);
         self.numbered_targets.iter().filter_map(|(pattern, _)| pattern.split_once('N')).any(|(start, end)| {
             let number = name.strip_prefix(start).and_then(|rest| rest.strip_suffix(end));
             number.is_some_and(|number| number.parse::<std::num::NonZeroU32>().is_ok())
@@ -231,7 +219,7 @@ impl ProtocolType {
     }
 
     /// Returns the declared node kinds, each with its nodes in a cluster of this size.
-    pub fn node_kinds(&self, args: &Args, nodes: usize) -> Vec<(&'static str, Vec<crate::id::NodeId>)> {
+    pub fn node_kinds(&self, args: &Args, nodes: usize) -> Vec<(&'static str, Vec<crate::base::id::NodeId>)> {
         kinds::assign(&self.kinds, args, nodes).into_iter().map(|kind| (kind.name, kind.members)).collect()
     }
 
@@ -303,7 +291,7 @@ impl ProtocolType {
         let bug = bug.map(|name| self.bugs.iter().find(|bug| bug.name == name).expect("a bug of this protocol"));
         let mut workloads = self.workloads.iter().chain(shipped_workloads());
         let workload = workloads.find(|workload| workload.name == plan.clients.workload).expect("a known workload");
-        let check_level: internal::HistoryCheck = |_, _| panic!("only a scenario can select a level");
+        let check_level: HistoryCheck = |_, _| panic!("only a scenario can select a level");
         self.run(&Setting { plan, args, bug, seed, workload, script: None, check_level }, None)
     }
 

@@ -1,7 +1,6 @@
 //! Modes: parameters, operations and faults that a hunt samples together.
 
-use super::internal::shipped_workloads;
-use super::{Protocol, ProtocolType, Service};
+use super::{Protocol, ProtocolType, Service, shipped_workloads};
 use crate::faults::FAULTS;
 use crate::faults::build::parse_text;
 use crate::node::Node;
@@ -17,7 +16,7 @@ type Choices = &'static [(&'static str, &'static [&'static str])];
 /// share of its runs to the declared modes, and samples everything that a mode omits as usual.
 ///
 /// ```
-/// use shaketable_sim::protocol::Mode;
+/// # use shaketable_sim::protocol::Mode;
 /// const CACHE: Mode = Mode::new("cache")
 ///     .params(&[("recipe", &["cache"]), ("history", &["1", "4"])])
 ///     .clients(&[("reads", &["60", "90"])])

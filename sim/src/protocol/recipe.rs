@@ -4,21 +4,22 @@ use std::any::Any;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use super::consensus::Enforcement;
-use super::hooks::{EditConfig, Hooks};
-use super::kinds::{self, Kind};
+use super::kinds::Kind;
 use super::service::{AnyService, untyped};
 use super::workload::WorkloadType;
-use super::{Protocol, ProtocolType, Service, Setting, Simulator, Tolerates};
+use super::{Protocol, ProtocolType, Service, Setting, Simulator, Tolerates, kinds};
 use crate::check::leaders::ELECTION_SAFETY;
+use crate::facts::Enforcement;
 use crate::node::Node;
+use crate::node::groups::SELECTORS;
 use crate::param::{Args, Value};
 use crate::plan::Plan;
-use crate::run::{Checkpoint, Run};
+use crate::plan::swarm::FaultModel;
+use crate::plan::workload::Workload;
+use crate::result::{Checkpoint, Run};
 use crate::spec::Spec;
-use crate::swarm::FaultModel;
 use crate::trace::TextSink;
-use crate::workload::Workload;
+use crate::world::hooks::{EditConfig, Hooks};
 use crate::world::{Blueprint, Continuation, NodeType, Watch, isolation};
 
 pub(super) type Configure = dyn Fn(&Args, &Plan) -> Box<dyn Any> + Send + Sync;
@@ -80,7 +81,7 @@ impl<S: Service> Recipe<S> {
             });
         }
         for kind in &self.kinds {
-            protocol.selectors.extend(kinds::SELECTORS.iter().map(|selector| format!("{selector}({})", kind.name)));
+            protocol.selectors.extend(SELECTORS.iter().map(|selector| format!("{selector}({})", kind.name)));
         }
         protocol.check = kinds::with_size_check(self.kinds.clone(), protocol.check);
         protocol.has_default_fault_model = self.fault_model.is_none();

@@ -12,10 +12,10 @@ use std::fmt::{self, Debug, Display};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crate::history::{History, Operation, Outcome};
-use crate::id::Key;
-use crate::run::Run;
+use crate::base::id::Key;
+use crate::result::Run;
 use crate::spec::any::{self, Any};
+use crate::spec::history::{History, Operation, Outcome};
 use crate::spec::{Footprint, Spec, consensus, counter, files, kv, list, lists, queue, register};
 use serde::{Serialize, Serializer};
 
@@ -32,7 +32,9 @@ pub struct AnyService;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
 #[serde(untagged)]
 pub enum Op {
+    /// Of a service that the simulator specifies.
     Shipped(any::Op),
+    /// Of a user's own service.
     Own(OwnOp),
 }
 
@@ -40,7 +42,9 @@ pub enum Op {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
 #[serde(untagged)]
 pub enum Ret {
+    /// Of a service that the simulator specifies.
     Shipped(any::Ret),
+    /// Of a user's own service.
     Own(OwnRet),
 }
 

@@ -1,15 +1,16 @@
 //! The inputs of a run, and the interface through which a descriptor executes it.
 
-use super::internal::{AnyService, Bug, HistoryCheck, Line, WorkloadType};
 use super::service::{self, Service};
-use crate::history::History;
-use crate::id::{NodeId, OpId};
+use super::{AnyService, Bug, Line, WorkloadType};
+use crate::base::id::{NodeId, OpId};
+use crate::base::rng::{Seed, Stream};
+use crate::check::Verdict;
 use crate::param::Args;
 use crate::plan::Plan;
-use crate::rng::{Seed, Stream};
-use crate::run::{Checkpoint, Run, Verdict};
+use crate::plan::workload::{NextRequest, Workload};
+use crate::result::{Checkpoint, Run};
+use crate::spec::history::History;
 use crate::trace::TextSink;
-use crate::workload::{NextRequest, Workload};
 use crate::world::{Continuation, Watch};
 
 /// Simulates a protocol whose node type is erased. The builder provides it; unit tests script it.
@@ -37,6 +38,10 @@ pub trait Simulator: Send + Sync {
     /// Returns whether the nodes talk over connections, which keep the order of messages.
     fn is_connected(&self) -> bool;
 }
+
+/// Checks a history for the level and the model of a plan. The program provides it, because it has
+/// the models.
+pub type HistoryCheck = fn(&History<AnyService>, &Plan) -> Verdict;
 
 /// Everything that determines a run.
 #[derive(Clone, Copy)]

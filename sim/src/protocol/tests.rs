@@ -2,18 +2,17 @@
 
 use std::panic::catch_unwind;
 
-use crate::check::invariant::NoInvariants;
+use crate::base::id::{ClientId, Key, NodeId, OpId, RequestId};
+use crate::base::rng::{Seed, Stream};
+use crate::base::time::Instant;
 use crate::check::linearizable::{Budget, Linearizability, check};
-use crate::history::{History, Moment, Operation, Outcome};
-use crate::id::{ClientId, Key, NodeId, OpId, RequestId};
-use crate::node::{Ctx, NoMessage, Node, Recovered};
+use crate::node::{Ctx, NoInvariants, NoMessage, Node, Recovered};
 use crate::param::{Args, Param, Value};
-use crate::rng::{Seed, Stream};
+use crate::plan::workload::Workload;
 use crate::spec::any::{self, Any};
+use crate::spec::history::{History, Moment, Operation, Outcome};
 use crate::spec::kv::Kv;
 use crate::spec::{Footprint, Spec};
-use crate::time::Instant;
-use crate::workload::Workload;
 use serde::{Deserialize, Serialize};
 
 use super::service::{AnyService, Op, untyped_history};

@@ -4,17 +4,19 @@ use std::any::{Any as Dynamic, TypeId};
 use std::fmt;
 use std::sync::LazyLock;
 
-use crate::id::{ClientId, NodeId, OpId};
+use crate::base::id::{ClientId, NodeId, OpId};
+use crate::base::rng::{Seed, Stream};
 use crate::param::{Args, Param, Shape};
-use crate::plan::LongRuns;
-use crate::rng::{Seed, Stream};
-use crate::script::{Script, Scripted, WrongLine};
+use crate::plan::script::{Script, Scripted, WrongLine};
+use crate::plan::workload::{NextRequest, WORKLOADS, Workload};
+use crate::plan::{LongRuns, workload};
 use crate::spec::any::{self, Any};
 use crate::spec::{Objects, Spec};
-use crate::workload::{self, NextRequest, WORKLOADS, Workload};
 
-use super::Line;
 use super::service::{Op, Ret, Service, member};
+
+/// A line of a script, for any service.
+pub type Line = Scripted<Op>;
 
 type Build = dyn Fn(&Args, LongRuns) -> Box<dyn Dynamic> + Send + Sync;
 type ReadOp = dyn Fn(&str) -> Result<Op, String> + Send + Sync;
@@ -22,7 +24,9 @@ type ReadRet = dyn Fn(&str) -> Option<Ret> + Send + Sync;
 
 /// A workload, as scenario files name it.
 pub struct WorkloadType {
+    /// The name in scenario files.
     pub name: &'static str,
+    /// Its operations, in a sentence.
     pub doc: &'static str,
     /// Parameters in `[clients]`, besides the common keys.
     pub params: &'static [Param],

@@ -8,7 +8,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::{Footprint, Spec, consensus, counter, files, kv, list, lists, queue, register};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A service whose objects are registers, map entries, counters, lists, lists with transactions,
 /// directories of files, queues or consensus objects. The first operation on an object decides its

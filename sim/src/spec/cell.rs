@@ -9,7 +9,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::{Footprint, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A cell that holds a value, or nothing, as it does at first.
 #[derive(Clone, Debug)]

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// An object that decides on the first value proposed to it, for good.
 #[derive(Clone, Debug)]

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::semantics::Semantics;
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A counter that starts at 0.
 #[derive(Clone, Debug)]

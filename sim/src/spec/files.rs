@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::semantics::{Access, Semantics};
 use super::text::NotAnOperation;
 use super::{Spec, list};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A directory: files by name, each with the contents of its pieces in order. It is empty at first.
 #[derive(Clone, Debug)]

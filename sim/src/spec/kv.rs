@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// One entry of a key-value map: a value, or none.
 #[derive(Clone, Debug)]

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::Spec;
 use super::semantics::{Edit, Items, Semantics};
 use super::text::{NotAnAnswer, NotAnOperation, words};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A list that is empty at first and only grows.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::text::{NotAnAnswer, NotAnOperation};
 use super::{Spec, list};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// Lists that are empty at first. Transactions tie them to each other, so all of them are one
 /// object.

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::Spec;
 use super::semantics::{Access, Semantics};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A map, empty at first.
 #[derive(Clone, Debug)]

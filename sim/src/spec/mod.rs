@@ -1,4 +1,5 @@
-//! Sequential specifications: the behaviour of a service whose operations do not overlap.
+//! Services: their sequential specifications, the [`history`] of their clients' operations, and the
+//! [`sessions`] with which a server applies each operation once.
 //!
 //! - A [`Spec`] describes one object; a service holds many, told apart by [`Key`], which never
 //!   influence each other. So the linearizability check can look at each key separately (Herlihy &
@@ -16,13 +17,14 @@ use std::hash::Hash;
 
 use serde::Serialize;
 
-use crate::id::Key;
+use crate::base::id::Key;
 
 pub mod any;
 pub mod cell;
 pub mod consensus;
 pub mod counter;
 pub mod files;
+pub mod history;
 pub mod kv;
 pub mod list;
 pub mod lists;
@@ -31,9 +33,9 @@ pub mod priority;
 pub mod queue;
 pub mod reentrant;
 pub mod register;
-#[doc(hidden)]
 pub mod semantics;
 pub mod semaphore;
+pub mod sessions;
 pub mod set;
 pub mod signed;
 pub mod stack;
@@ -53,8 +55,8 @@ impl<T: Clone + Debug + Hash + Serialize + 'static> Data for T {}
 /// The sequential specification of one kind of object.
 ///
 /// ```
-/// use shaketable_sim::id::Key;
-/// use shaketable_sim::spec::{Spec, register::{Action, Op, Register, Ret}};
+/// # use shaketable_sim::base::id::Key;
+/// # use shaketable_sim::spec::{Spec, register::{Action, Op, Register, Ret}};
 /// let mut state = <Register as Spec>::State::default();
 /// let op = |action| Op { key: Key::at(0), action };
 /// assert_eq!(Register::apply(&mut state, &op(Action::Read)), Ret::Value(None));
@@ -97,8 +99,8 @@ pub trait Spec: Clone + Debug + 'static {
     }
 
     /// Returns whether an operation, carried out again, changes nothing and has the same result. A
-    /// [service with sessions](crate::replicated_log::Service) does not keep track of such
-    /// operations: they may come again under any id.
+    /// [service with sessions](crate::adapters::replicated_log::Service) does not keep track of
+    /// such operations: they may come again under any id.
     fn is_idempotent(op: &Self::Op) -> bool {
         let _ = op;
         false

@@ -7,14 +7,14 @@ use serde::Serialize;
 
 use super::semantics::Semantics;
 use super::{Passage, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// An unbounded priority queue, empty at first.
 ///
 /// ```
-/// use shaketable_sim::id::Key;
-/// use shaketable_sim::spec::Spec;
-/// use shaketable_sim::spec::priority::{Action, Op, PriorityQueue, Ret};
+/// # use shaketable_sim::base::id::Key;
+/// # use shaketable_sim::spec::Spec;
+/// # use shaketable_sim::spec::priority::{Action, Op, PriorityQueue, Ret};
 /// let mut state = Vec::new();
 /// let mut ask = |action| PriorityQueue::apply(&mut state, &Op { key: Key::at(0), action });
 /// for (priority, value) in [(5, 1), (3, 2), (3, 3)] {

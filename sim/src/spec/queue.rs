@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Discipline, Footprint, Passage, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// An unbounded queue, empty at first.
 #[derive(Clone, Debug)]

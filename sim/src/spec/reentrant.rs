@@ -4,16 +4,16 @@ use serde::Serialize;
 
 use super::Spec;
 use super::semaphore::{Action, Op, Ret};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A re-entrant lock. Its operations are those of a [semaphore](super::semaphore) that nobody
 /// initializes.
 ///
 /// ```
-/// use shaketable_sim::id::Key;
-/// use shaketable_sim::spec::Spec;
-/// use shaketable_sim::spec::reentrant::ReentrantLock;
-/// use shaketable_sim::spec::semaphore::{Action, Op, Ret};
+/// # use shaketable_sim::base::id::Key;
+/// # use shaketable_sim::spec::Spec;
+/// # use shaketable_sim::spec::reentrant::ReentrantLock;
+/// # use shaketable_sim::spec::semaphore::{Action, Op, Ret};
 /// let mut lock = Default::default();
 /// let mut ask = |action| ReentrantLock::apply(&mut lock, &Op { key: Key::at(0), action }) == Ret(true);
 /// assert!(ask(Action::Acquire(1)) && ask(Action::Acquire(1)) && ask(Action::Release(1)));

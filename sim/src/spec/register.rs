@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A register that holds the last value written, and nothing at first.
 #[derive(Clone, Debug)]

@@ -13,14 +13,14 @@ use std::fmt;
 use serde::Serialize;
 
 use super::Spec;
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A semaphore with one permit, unless it is initialized with another number.
 ///
 /// ```
-/// use shaketable_sim::id::Key;
-/// use shaketable_sim::spec::Spec;
-/// use shaketable_sim::spec::semaphore::{Action, Op, Ret, Semaphore, State};
+/// # use shaketable_sim::base::id::Key;
+/// # use shaketable_sim::spec::Spec;
+/// # use shaketable_sim::spec::semaphore::{Action, Op, Ret, Semaphore, State};
 /// let mut lock = State::default();
 /// let mut ask = |action| Semaphore::apply(&mut lock, &Op { key: Key::at(0), action }) == Ret(true);
 /// assert!(ask(Action::Acquire(1)));

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::semantics::Semantics;
 use super::{Footprint, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A counter that starts at 0 and can be negative.
 #[derive(Clone, Debug)]

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::{Discipline, Footprint, Passage, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// An unbounded stack, empty at first.
 #[derive(Clone, Debug)]

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::semantics::{Edit, Items, Semantics};
 use super::{Footprint, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// A string that is empty at first.
 #[derive(Clone, Debug)]

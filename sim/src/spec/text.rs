@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// The error for a text that is no operation of a specification.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

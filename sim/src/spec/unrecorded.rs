@@ -11,15 +11,15 @@ use serde::Serialize;
 
 use super::semantics::Semantics;
 use super::{Footprint, Passage, Spec};
-use crate::id::Key;
+use crate::base::id::Key;
 
 /// The same objects as those of `S`, but each operation says whether its result was recorded.
 ///
 /// ```
-/// use shaketable_sim::id::Key;
-/// use shaketable_sim::spec::counter::{self, Counter};
-/// use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
-/// use shaketable_sim::spec::Spec;
+/// # use shaketable_sim::base::id::Key;
+/// # use shaketable_sim::spec::counter::{self, Counter};
+/// # use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
+/// # use shaketable_sim::spec::Spec;
 /// let add = |heard| Op { op: counter::Op { key: Key::at(0), action: counter::Action::Add(2) }, heard };
 /// let mut sum = 0;
 /// assert_eq!(UnrecordedResults::<Counter>::apply(&mut sum, &add(false)), Ret(None));

@@ -1,8 +1,8 @@
 //! The open loop: operations arrive at their own pace, whether or not earlier ones have returned.
 
 use super::{Core, Event};
-use crate::rng::{Seed, Stream};
-use crate::time::{Instant, Span};
+use crate::base::rng::{Seed, Stream};
+use crate::base::time::{Instant, Span};
 
 /// Random stream for the arrival times of operations in an open loop.
 #[derive(Clone)]

@@ -8,10 +8,10 @@
 //! - The arrivals of an open loop go to the idle clients in turn.
 
 use super::Core;
+use crate::base::id::{ClientId, NodeId, OpId};
 use crate::check::transactions::{Isolation, Level};
-use crate::id::{ClientId, NodeId, OpId};
 use crate::plan::Plan;
-use crate::workload::NextRequest;
+use crate::plan::workload::NextRequest;
 
 #[derive(Clone)]
 pub(super) struct Assignment {
@@ -36,7 +36,7 @@ impl Assignment {
 pub(super) fn rotates(plan: &Plan) -> bool {
     let has_sessions = || {
         let orders_sessions = matches!(
-            Isolation::of(&plan.check),
+            plan.check.isolation(),
             Isolation::Level(Level::StrongSessionSerializable | Level::StrongSessionSnapshotIsolation)
                 | Isolation::StrongSessionReadCommitted
                 | Isolation::StrongSessionReadUncommitted

@@ -3,12 +3,11 @@
 use super::events::Availability;
 use super::nodes::Input;
 use super::{Core, Event};
-use crate::id::NodeId;
-use crate::node::{ABORTED_CHANGE, CHANGED_MEMBERS, Cluster, Command, IGNORED_COMMAND, Milestone, Role};
-use crate::outcome::DroppedCommand;
-use crate::remark::{Remark, RemarkClass, RemarkEffect};
-use crate::run::{NeverStruck, Obstacle};
-use crate::sort::CompactSort;
+use crate::base::id::NodeId;
+use crate::base::sort::CompactSort;
+use crate::facts::{ABORTED_CHANGE, CHANGED_MEMBERS, Cluster, Command, IGNORED_COMMAND, Milestone, Role};
+use crate::result::remark::{Remark, RemarkClass, RemarkEffect};
+use crate::result::{DroppedCommand, NeverStruck, Obstacle};
 
 const CHANGE_REMEDY: &str = "keep the recipient and the new members healthy, let them replicate faster than the clients \
     write, or repeat the request with `every`";

@@ -3,13 +3,12 @@
 use super::Core;
 use super::machine::Machine;
 use super::nodes::Nodes;
+use crate::base::id::NodeId;
+use crate::base::time::{Instant, Span};
 use crate::check::invariant::NodeEvent;
 use crate::check::leaders::ELECTION_SAFETY;
-use crate::id::NodeId;
-use crate::node::Role;
-use crate::protocol::consensus::Enforcement;
-use crate::remark::{Remark, RemarkClass};
-use crate::time::{Instant, Span};
+use crate::facts::{Enforcement, Role};
+use crate::result::remark::{Remark, RemarkClass};
 
 const COARSE_EPOCHS: &str = "the log has higher terms than `Replica::observe` reports; report those terms as epochs";
 

@@ -3,20 +3,20 @@
 use std::any::Any;
 use std::marker::PhantomData;
 
+use super::hooks::{Hooks, NO_HOOKS};
 use super::nodes::Nodes;
 use super::typed::Typed;
 use super::{Core, Watch, operations};
+use crate::base::rng::Seed;
+use crate::facts::ConsensusChecks;
 use crate::node::Node;
+use crate::node::groups::NodeGroup;
+use crate::plan::swarm::FaultModel;
+use crate::plan::workload::Workload;
 use crate::plan::{Fork, Plan};
-use crate::protocol::consensus::ConsensusChecks;
-use crate::protocol::hooks::{Hooks, NO_HOOKS};
-use crate::protocol::kinds::NodeGroup;
-use crate::rng::Seed;
-use crate::run::{Checkpoint, Run};
+use crate::result::{Checkpoint, Run};
 use crate::spec::Spec;
-use crate::swarm::FaultModel;
 use crate::trace::{Recorder, Sink, TextSink};
-use crate::workload::Workload;
 
 /// Runs a cluster of `N` through `plan`, from `seed`. The same arguments always give the same
 /// result, on every machine; a trace changes nothing.

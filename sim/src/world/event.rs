@@ -1,9 +1,9 @@
 //! The entries of the event queue.
 
-use crate::id::{ClientId, NodeId, RequestId};
-use crate::queue::Due;
-use crate::slab::Handle;
-use crate::timers::Slot;
+use crate::base::id::{ClientId, NodeId, RequestId};
+use crate::base::slab::Handle;
+use crate::machine::queue::Due;
+use crate::machine::timers::Slot;
 
 /// Something that happens at an instant.
 #[derive(Clone, Copy)]

@@ -4,10 +4,10 @@ use std::mem;
 
 use super::machine::{Armed, Interruption, Trouble};
 use super::{Core, Event};
+use crate::base::id::NodeId;
 use crate::faults::Action;
 use crate::faults::hosted::Control;
-use crate::id::NodeId;
-use crate::network::Route;
+use crate::machine::network::Route;
 
 impl Core<'_> {
     /// Begins the action of an injected fault. Returns the number of its immediate effects.

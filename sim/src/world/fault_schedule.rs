@@ -1,10 +1,10 @@
 //! Queues the planned faults for the times at which they are due.
 
 use super::{Core, Event};
+use crate::base::time::Instant;
 use crate::faults::Start;
-use crate::queue::{Due, Rank};
-use crate::run::Obstacle;
-use crate::time::Instant;
+use crate::machine::queue::{Due, Rank};
+use crate::result::Obstacle;
 
 impl Core<'_> {
     pub(super) fn schedule_faults(&mut self) {

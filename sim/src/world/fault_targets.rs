@@ -3,16 +3,15 @@
 
 use super::Core;
 use super::machine::Machine;
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::rng::Stream;
+use crate::facts::Role;
 use crate::faults::protocols::is_redelivery;
-use crate::faults::target::{ClusterView, NodeView, Subject, Target};
 use crate::faults::{Action, PlannedFault, nodes, settle_node};
-use crate::id::{Endpoint, NodeId};
-use crate::node::Role;
+use crate::node::groups::{Duty, parse_selector};
+use crate::param::target::{ClusterView, NodeView, Subject, Target};
 use crate::param::{Args, Shape, Value};
-use crate::protocol::Duty;
-use crate::protocol::kinds::parse_selector;
-use crate::rng::Stream;
-use crate::run::Obstacle;
+use crate::result::Obstacle;
 
 impl Core<'_> {
     /// Returns the parameters of a fault with nothing left to chance, or why it cannot be injected.

@@ -1,19 +1,19 @@
 //! Runs the checkers on a history, and converts their results to a verdict.
 
+use crate::base::id::OpId;
 use crate::check::linearizable::{self, Linearizability, describe_operation};
 use crate::check::transactions::{self, Assumptions, Checkable, Decision, Isolation, ListOp, Transaction};
-use crate::history::{History, Operation, Outcome};
-use crate::id::OpId;
+use crate::check::{Verdict, Violation};
 use crate::plan::Plan;
-use crate::run::{Verdict, Violation};
 use crate::spec::Spec;
+use crate::spec::history::{History, Operation, Outcome};
 
 /// Judges a history of the clients: by its isolation if operations are transactions, else by
 /// linearizability.
 pub(super) fn judge_history<S: Spec>(history: &History<S>, plan: &Plan) -> Verdict {
     let budget = linearizable::Budget { states: plan.check.states, bytes: plan.check.bytes };
     if let Some(transactions) = transactions::of_clients(history).filter(|history| !history.is_empty()) {
-        return judge_isolation(&transactions, history, Isolation::of(&plan.check), budget);
+        return judge_isolation(&transactions, history, plan.check.isolation(), budget);
     }
     judge(history, budget)
 }

@@ -5,8 +5,8 @@
 
 use std::sync::OnceLock;
 
-use crate::protocol::hooks::Hooks;
-use crate::rng::Seed;
+use super::hooks::Hooks;
+use crate::base::rng::Seed;
 use crate::trace::TextSink;
 
 /// Calls a function exactly once, with the entropy of a seed, and passes on its trace.
@@ -14,7 +14,7 @@ pub type Isolation = fn(Seed, Option<TextSink<'_>>, &mut dyn FnMut(Option<TextSi
 
 static ISOLATION: OnceLock<Isolation> = OnceLock::new();
 
-/// Isolates all later runs of the process. This is not a stable API.
+/// Isolates all later runs of the process.
 pub fn install(isolation: Isolation) {
     ISOLATION.get_or_init(|| isolation);
 }

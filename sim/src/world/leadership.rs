@@ -2,8 +2,8 @@
 
 use super::Core;
 use super::nodes::Nodes;
-use crate::id::NodeId;
-use crate::node::Role;
+use crate::base::id::NodeId;
+use crate::facts::Role;
 
 impl Core<'_> {
     /// Must follow each change of a role, an epoch or the active faults.

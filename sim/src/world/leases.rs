@@ -5,8 +5,8 @@
 
 use super::Core;
 use super::nodes::Nodes;
-use crate::id::{NodeId, OpId, RequestId};
-use crate::node::Role;
+use crate::base::id::{NodeId, OpId, RequestId};
+use crate::facts::Role;
 
 impl Core<'_> {
     /// Checks the rivals of a leader that has just committed.

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use super::{Core, Event};
-use crate::id::NodeId;
+use crate::base::id::NodeId;
+use crate::base::size::json_size;
+use crate::base::slab::Handle;
+use crate::check::Abort;
 use crate::plan::Limits;
-use crate::run::Abort;
-use crate::size::json_size;
-use crate::slab::Handle;
 
 /// Number of pending events above which their size is estimated.
 const FIRST_ESTIMATE: u64 = 1_024;

@@ -6,8 +6,8 @@
 //! by one, as the services of a Compose file are, share one log.
 
 use super::Core;
-use crate::id::NodeId;
-use crate::protocol::Duty;
+use crate::base::id::NodeId;
+use crate::node::groups::Duty;
 
 /// A replicated log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Core;
-use crate::id::NodeId;
-use crate::node::{Cluster, VoterSet};
-use crate::protocol::Duty;
+use crate::base::id::NodeId;
+use crate::facts::{Cluster, VoterSet};
+use crate::node::groups::Duty;
 
 /// Voter sets, as each node reports them.
 ///

@@ -1,11 +1,11 @@
 //! Measures the figures of each node, if the plan has columns or bounds. It only observes the run.
 
 use super::Core;
-use crate::figures::{Figures, Measurement, ratio};
-use crate::id::{Endpoint, NodeId};
-use crate::node::Role;
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::time::Instant;
+use crate::facts::Role;
+use crate::result::figures::{Figures, Measurement, ratio};
 use crate::spec::Spec;
-use crate::time::Instant;
 
 /// The counters that nodes have besides their milestones.
 const COUNTERS: [&str; 3] = ["leader-changes", "elections", "crashes"];

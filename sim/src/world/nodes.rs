@@ -5,18 +5,19 @@ use std::collections::BTreeSet;
 use erased_serde::Serialize;
 
 use super::Core;
-use crate::check::invariant::{Excess, InvariantViolation, Now};
-use crate::disk::RecordId;
+use crate::base::id::{NodeId, RequestId};
+use crate::base::rng::Seed;
+use crate::base::slab::Handle;
+use crate::base::time::{Instant, Ppm, Span};
+use crate::check::invariant::{InvariantViolation, Now};
+use crate::facts::{Cluster, Command, ConsensusChecks, Milestone, VoterSet};
 use crate::faults::DiskAfterCrash;
 use crate::faults::hosted::Control;
-use crate::id::{NodeId, RequestId};
-use crate::network::Name;
-use crate::node::{Cluster, Command, DiskError, LeaseReads, Milestone, Recovered, VoterSet};
-use crate::protocol::internal::{ConsensusChecks, Hosting, Storage};
-use crate::rng::Seed;
-use crate::slab::Handle;
-use crate::time::{Instant, Ppm, Span};
-use crate::timers::Slot;
+use crate::machine::disk::RecordId;
+use crate::machine::network::Name;
+use crate::machine::timers::Slot;
+use crate::node::hosted::{Hosting, Storage};
+use crate::node::{DiskError, Excess, LeaseReads, Recovered};
 
 pub(crate) type CheckResult = Result<(), Box<InvariantViolation>>;
 
@@ -118,8 +119,8 @@ pub(super) trait Nodes {
 
     // Life cycle.
     fn before_run(&self, seed: Seed);
-    fn reseeds(&self) -> &[(crate::time::Instant, u64)];
-    fn fault_handler(&self) -> Option<&dyn crate::protocol::internal::FaultHandler>;
+    fn reseeds(&self) -> &[(crate::base::time::Instant, u64)];
+    fn fault_handler(&self) -> Option<&dyn crate::node::hosted::FaultHandler>;
     /// Drops the timers and deferred effects of a node. Its last state stays, for `voter_sets`.
     fn kill(&mut self, node: NodeId);
     /// Drops the last state of a node that is down.

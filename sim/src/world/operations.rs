@@ -8,20 +8,20 @@ use std::ops::Range;
 
 use super::Core;
 use super::history_check::judge_history;
+use crate::base::digest::digest_of;
+use crate::base::growth::with_room;
+use crate::base::id::{ClientId, NodeId, OpId, RequestId};
+use crate::base::rng::Stream;
+use crate::base::slab::{Handle, Slab};
+use crate::base::sorted::Set;
+use crate::base::time::Instant;
+use crate::check::Verdict;
 use crate::check::linearizable::{Online, OnlineVerdict, describe_operation};
-use crate::digest::digest_of;
-use crate::growth::with_room;
-use crate::history::{History, Moment, Operation, Outcome};
-use crate::hosted_workload::{CommandStep, CommandView, FinalRead, HostedWorkload};
-use crate::id::{ClientId, NodeId, OpId, RequestId};
 use crate::plan::Plan;
-use crate::rng::Stream;
-use crate::run::Verdict;
-use crate::slab::{Handle, Slab};
-use crate::sorted::Set;
+use crate::plan::workload::hosted::{CommandStep, CommandView, FinalRead, HostedWorkload};
+use crate::plan::workload::{NextRequest, Workload};
 use crate::spec::Spec;
-use crate::time::Instant;
-use crate::workload::{NextRequest, Workload};
+use crate::spec::history::{History, Moment, Operation, Outcome};
 
 /// Maximum number of configurations of one object in the online check. Beyond it, the object is
 /// left to the check at the end of the run. A few dozen are usual.

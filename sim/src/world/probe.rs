@@ -6,12 +6,12 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::OnceLock;
 
 use super::Core;
-use crate::digest::digest_of;
-use crate::run::Violation;
+use crate::base::digest::digest_of;
+use crate::check::Violation;
 use crate::trace::TextSink;
 
 /// The functions through which the program observes runs. All are called on the thread of the
-/// run. This is not a stable API.
+/// run.
 #[derive(Clone, Copy)]
 pub struct Probe {
     /// Called at least once before each event, with its number. May return a breakpoint, which is

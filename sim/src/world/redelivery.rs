@@ -5,16 +5,16 @@
 //! time, so a replay keeps the same messages.
 
 use super::{Core, Event};
+use crate::base::id::NodeId;
+use crate::base::rng::Stream;
+use crate::base::slab::Handle;
+use crate::base::time::{Instant, Span};
+use crate::facts::{Observation, Role};
 use crate::faults::PlannedFault;
 use crate::faults::protocols::{Redelivery, is_redelivery};
-use crate::id::NodeId;
-use crate::network::Name;
-use crate::node::{Observation, Role};
+use crate::machine::network::Name;
 use crate::param::{Args, Value};
-use crate::rng::Stream;
-use crate::run::Obstacle;
-use crate::slab::Handle;
-use crate::time::{Instant, Span};
+use crate::result::Obstacle;
 
 #[derive(Clone)]
 pub(super) struct Archive {

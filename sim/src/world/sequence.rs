@@ -4,16 +4,16 @@
 
 use super::Core;
 use super::fault_triggers::{Interest, TriggerEvent};
-use crate::availability::brief;
-use crate::faults::target::{ClusterView, Subject};
+use crate::base::id::{NodeId, OpId};
+use crate::base::slab::Handle;
+use crate::base::time::Instant;
+use crate::check::Violation;
+use crate::facts::Role;
 use crate::faults::trigger::{Counters, Occasion, Passing, Phase};
-use crate::id::{NodeId, OpId};
-use crate::node::Role;
+use crate::param::target::{ClusterView, Subject};
 use crate::plan::Plan;
 use crate::plan::sequence::{Item, SEQUENCE};
-use crate::run::Violation;
-use crate::slab::Handle;
-use crate::time::Instant;
+use crate::result::availability::brief;
 
 /// The most events that a violation lists in place of the expected one.
 const MAX_ALTERNATIVES: usize = 3;
@@ -112,7 +112,7 @@ impl Core<'_> {
                 .filter(|event| causal_rank(event) == rank)
                 .for_each(|event| self.follow(&mut sequence, *event));
         }
-        sequence.before = (Counters::of(&self.coverage), self.coverage.commits);
+        sequence.before = (self.coverage.counters(), self.coverage.commits);
         self.sequence = Some(sequence);
     }
 
@@ -154,7 +154,7 @@ impl Core<'_> {
             (_, Some(awaited)) => {
                 sequence.next = awaited + 1;
                 // The effects of a message follow its delivery.
-                let now = (Counters::of(&self.coverage), self.coverage.commits);
+                let now = (self.coverage.counters(), self.coverage.commits);
                 let (counters, commits) = if causal_rank(&event) == 0 { sequence.before } else { now };
                 sequence.since = (self.now, counters, commits);
             }
@@ -175,7 +175,7 @@ impl Core<'_> {
             let has_committed = |count| self.machines[node.index()].observation.commit >= commits.saturating_add(count);
             item.node.is_none_or(|named| named == node && state.committed.is_none_or(has_committed))
                 && self.is_in(state, node)
-                && state.reached(&self.coverage, counters)
+                && state.reached(self.coverage.counters(), counters)
         };
         let same_if = |is_same| if is_same { Relation::Same } else { Relation::Similar };
         match (&item.returns, &item.trigger.occasion, event) {
@@ -203,8 +203,9 @@ impl Core<'_> {
                     (before.up, before.observation.role, before.observation.epoch) = (true, role, epoch);
                 }
                 let view = ClusterView { nodes: &nodes, clients: self.clients.len(), subject: Subject::default() };
-                let of_client =
-                    || item.node.is_none() && !state.is_about_a_node() && state.reached(&self.coverage, counters);
+                let of_client = || {
+                    item.node.is_none() && !state.is_about_a_node() && state.reached(self.coverage.counters(), counters)
+                };
                 same_if(occasion.is(passing, &view) && passing.actor().map_or_else(of_client, fits))
             }
             _ => Relation::Unrelated,

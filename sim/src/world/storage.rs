@@ -7,13 +7,13 @@ use super::machine::DiskLoss;
 use super::nodes::Stop;
 use super::tracing::LossEffect;
 use super::{Core, Event};
-use crate::disk::{Damage, RecordId, Write};
+use crate::base::id::NodeId;
+use crate::base::rng::Delay;
+use crate::base::size::json_size;
+use crate::base::time::{Ppm, Span};
 use crate::faults::{DiskAfterCrash, DiskTrouble};
-use crate::id::NodeId;
+use crate::machine::disk::{Damage, RecordId, Write};
 use crate::node::DiskError;
-use crate::rng::Delay;
-use crate::size::json_size;
-use crate::time::{Ppm, Span};
 use erased_serde::Serialize;
 
 impl Core<'_> {

@@ -6,9 +6,10 @@ use serde::Serialize;
 
 use super::Core;
 use super::nodes::MessageRef;
-use crate::id::{NodeId, RequestId};
-use crate::node::{Milestone, Node};
-use crate::time::{Instant, Span};
+use crate::base::id::{NodeId, RequestId};
+use crate::base::time::{Instant, Span};
+use crate::facts::Milestone;
+use crate::node::Node;
 use crate::trace::{Line, NodeState};
 
 /// An effect whose description needs values of the protocol.

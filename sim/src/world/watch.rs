@@ -3,10 +3,10 @@
 use std::fmt;
 
 use super::{Core, Event};
-use crate::id::NodeId;
-use crate::queue::Due;
-use crate::run::Verdict;
-use crate::time::Instant;
+use crate::base::id::NodeId;
+use crate::base::time::Instant;
+use crate::check::Verdict;
+use crate::machine::queue::Due;
 
 /// The check that reports handlers that never return.
 pub const RUNAWAY: &str = "runaway";

@@ -1,7 +1,7 @@
 //! Compares random histories with the slow references.
 
+use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::check::consistency::{Action, Call, Content, Level, Verdict, check};
-use shaketable_sim::rng::{Seed, Stream};
 
 use crate::consistency::exhaustive::{Counts, compare};
 use crate::consistency::{AMPLE, brute, call, unanswered};

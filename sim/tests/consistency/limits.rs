@@ -1,7 +1,7 @@
 //! Large histories, and budgets that run out.
 
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::consistency::{Budget, Call, Doubt, Level, Verdict, check};
-use shaketable_sim::rng::Seed;
 
 use crate::consistency::differential::{Shape, drawn};
 use crate::consistency::memory::memory;

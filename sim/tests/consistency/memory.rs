@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::check::consistency::{Action, Call, Content, Key, Process};
-use shaketable_sim::rng::{Seed, Stream};
 
 /// Returns a history of one memory that all processes use one after another. If `stale`, one
 /// operation in a hundred reads an old state.

@@ -1,6 +1,6 @@
 //! The slow reference: every order of every subset, on all keys at once.
 
-use shaketable_sim::history::{Operation, Outcome};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::{Objects, Spec};
 
 /// Returns whether the operations can be put in an order, each after those that returned before it

@@ -1,14 +1,14 @@
 //! Queues and stacks: compares the monitors with the slow reference, on all small histories and on
 //! very many random ones.
 
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, ProofResult, decide};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Key;
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Spec, queue, stack};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::differential::{assert_both, compare};
 use crate::linearizability::exhaustive::{Fate, SMALL_STEP, compare_all};

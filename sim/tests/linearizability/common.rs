@@ -2,12 +2,12 @@
 #![allow(dead_code)] // Each tier uses a part.
 
 use super::{brute, minimal, verify};
+use shaketable_sim::base::id::{ClientId, NodeId, OpId};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::linearizable::{Budget, Counterexample, Linearizability, ProofResult, check, decide};
-use shaketable_sim::history::{Moment, Operation, Outcome};
-use shaketable_sim::id::{ClientId, NodeId, OpId};
-use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
+use shaketable_sim::spec::history::{Moment, Operation, Outcome};
 
 /// More than any small history needs.
 pub(super) const AMPLE: Budget = Budget { states: 10_000_000, bytes: 1_000_000_000 };

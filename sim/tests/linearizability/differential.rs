@@ -1,12 +1,12 @@
 //! Compares thousands of random histories, half of them corrupted, with the slow reference.
 
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{ProofResult, decide};
-use shaketable_sim::id::Key;
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Footprint, Spec, cell, consensus, counter, kv, list, register, string};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::generate::{Shape, history, key, spoil};
 use crate::linearizability::{AMPLE, brute, is_linearizable, is_proved};

@@ -5,14 +5,14 @@
 use std::cell::Cell;
 use std::marker::PhantomData;
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Linearizability, check};
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::counter::{self, Counter};
 use shaketable_sim::spec::kv::{Action, Kv, Op};
 use shaketable_sim::spec::queue::{self, Queue};
 use shaketable_sim::spec::{Footprint, Spec};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::AMPLE;
 use crate::linearizability::differential::Taciturn;

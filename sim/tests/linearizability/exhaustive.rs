@@ -1,8 +1,8 @@
 //! Compares all small histories with the slow reference.
 
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 use shaketable_sim::spec::any::{self, Any};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::{Spec, consensus, counter, kv, list, register};
 
 use crate::linearizability::{brute, is_linearizable, is_proved, moment, operation};

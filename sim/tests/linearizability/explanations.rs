@@ -3,18 +3,18 @@
 
 use std::fmt::Write;
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Linearizability, check};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::counter::{self, Counter};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::kv::{self, Kv};
 use shaketable_sim::spec::list::{self, List};
 use shaketable_sim::spec::queue::{self, Queue};
 use shaketable_sim::spec::register::{self, Register};
 use shaketable_sim::spec::stack::{self, Stack};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::AMPLE;
 use crate::linearizability::generate::{Shape, history, spoil};

@@ -7,13 +7,13 @@
 //! SHAKETABLE_HISTORIES=2000000 make acceptance ONLY=linearizability::general
 //! ```
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, ProofResult, decide};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::differential::Taciturn;
 use crate::linearizability::generate::{Shape, history, spoil};

@@ -1,11 +1,11 @@
 //! Generates histories of a correct service, with concurrency, crashes and unknown outcomes; and
 //! corrupts them.
 
-use shaketable_sim::history::{Moment, Operation, Outcome};
-use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
-use shaketable_sim::rng::Stream;
+use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Ppm};
+use shaketable_sim::spec::history::{Moment, Operation, Outcome};
 use shaketable_sim::spec::{Objects, Spec};
-use shaketable_sim::time::{Instant, Ppm};
 
 /// Parameters of a history.
 #[derive(Clone, Copy)]

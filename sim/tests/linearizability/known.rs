@@ -1,8 +1,8 @@
 //! Hand-written histories with known verdicts, and the explanations of those that are wrong.
 
+use shaketable_sim::base::id::Key;
 use shaketable_sim::check::linearizable::{Linearizability, check};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Key;
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Spec, counter, list};

@@ -1,16 +1,16 @@
 //! Long histories, many clients, many unknown outcomes; and budgets that are too small.
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, ProofResult, Reason, check, decide};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::counter::{self, Counter};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
 use shaketable_sim::spec::list::{self, List};
 use shaketable_sim::spec::queue::{self, Queue};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::generate::{Shape, history, spoil};
 use crate::linearizability::structures::Opaque;

@@ -2,7 +2,7 @@
 //! them they do not.
 
 use shaketable_sim::check::linearizable::{Counterexample, ProofResult, decide};
-use shaketable_sim::history::{Operation, Outcome};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::semantics::Semantics;
 use shaketable_sim::spec::{Footprint, Passage, Spec};
 

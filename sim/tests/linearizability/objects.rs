@@ -1,15 +1,15 @@
 //! Compares sets, priority queues, semaphores and maps with transactions with the slow reference.
 
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, ProofResult, decide};
-use shaketable_sim::id::Key;
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::map::{self, Map, Step};
 use shaketable_sim::spec::priority::{self, PriorityQueue};
 use shaketable_sim::spec::semaphore::{self, Semaphore};
 use shaketable_sim::spec::set::{self, Set};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Spec, queue};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::differential::{assert_both, compare};
 use crate::linearizability::exhaustive::{Fate, compare_all};

@@ -1,12 +1,12 @@
 //! Compares the online check, event by event, with the slow reference on every prefix of the
 //! history.
 
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Online, OnlineVerdict};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Key;
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::{Spec, counter, kv, list, register};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::brute;
 use crate::linearizability::generate::{Shape, history, spoil};

@@ -2,11 +2,11 @@
 
 use std::num::NonZeroUsize;
 
+use shaketable_sim::base::id::OpId;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, ParallelCheck, check};
-use shaketable_sim::id::OpId;
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::kv::{Action, Kv, Op};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::generate::{Shape, history, key, spoil};
 

@@ -1,11 +1,11 @@
 //! Tests the stories that begin late in a history.
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Counterexample, Linearizability, check};
-use shaketable_sim::history::{Moment, Operation, Outcome};
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::spec::history::{Moment, Operation, Outcome};
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::generate::{Shape, history, spoil};
 use crate::linearizability::minimal::{assert_minimal, contradicts, is_told, told, until_culprit};

@@ -5,12 +5,13 @@
 
 use std::marker::PhantomData;
 
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, ProofResult, decide, judge};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::files::{self, Files};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::list::{self, List};
 use shaketable_sim::spec::map::{self, Map, Step};
 use shaketable_sim::spec::priority::{self, PriorityQueue};
@@ -18,7 +19,6 @@ use shaketable_sim::spec::set::{self, Set};
 use shaketable_sim::spec::signed::{self, SignedCounter};
 use shaketable_sim::spec::string::{self, Str};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::general::histories;
 use crate::linearizability::generate::{Shape, history, spoil};

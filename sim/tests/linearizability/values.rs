@@ -1,12 +1,12 @@
 //! Unique values: compares what is decided without a search with the slow reference, on histories
 //! that are probably wrong, but not by much.
 
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::linearizable::{ProofResult, decide};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Key;
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
-use shaketable_sim::time::Ppm;
 
 use crate::linearizability::buffers::{Draft, by_monitor, drafted};
 use crate::linearizability::{brute, is_proved};

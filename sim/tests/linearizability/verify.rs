@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use shaketable_sim::check::linearizable::Counterexample;
 
-use shaketable_sim::history::{Operation, Outcome};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::{Objects, Spec};
 
 use crate::linearizability::looked_at;

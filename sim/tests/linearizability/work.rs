@@ -2,11 +2,11 @@
 
 use std::cell::Cell;
 
+use shaketable_sim::base::id::Key;
 use shaketable_sim::check::linearizable::{Budget, Linearizability, Online, ProofResult, Reason, decide, judge};
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Key;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
+use shaketable_sim::spec::history::{Operation, Outcome};
 use shaketable_sim::spec::{kv, queue};
 
 use crate::linearizability::{AMPLE, moment, operation};

@@ -1,20 +1,20 @@
 //! Excuses and deadlocks of an async service without invariants.
 
-use shaketable_sim::check::invariant::{Excess, NoInvariants};
+use shaketable_sim::adapters::tasks::{AsyncNode, Io, Tasks};
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::node::{NoMessage, Recovered};
+use shaketable_sim::node::{Excess, NoInvariants, NoMessage, Recovered};
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::swarm::FaultModel;
+use shaketable_sim::plan::workload::Workload;
 use shaketable_sim::protocol::{Protocol, ProtocolType};
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
 use shaketable_sim::spec::{Objects, Spec};
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
-use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::workload::Workload;
 use shaketable_sim::world;
 
 use crate::physics::{fault, plan};

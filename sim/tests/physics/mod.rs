@@ -9,12 +9,13 @@ mod pair;
 mod promises;
 
 use pair::{Config, Mistake, Readers, Server};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::Span;
 use shaketable_sim::world;
 
 const SWEEPS: u64 = 20;

@@ -9,14 +9,16 @@
 //! 4. A primary that restarts asks the backup first. It goes on from whatever is later.
 
 use serde::Serialize;
-use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, Property};
-use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
-use shaketable_sim::node::{Ctx, Message, Node, Observation, Recovered, Role, Stored};
-use shaketable_sim::rng::Stream;
+use shaketable_sim::base::id::{Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, Property};
+use shaketable_sim::facts::{Observation, Role};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::{Ctx, Excess, Invariants, Message, Node, Recovered};
+use shaketable_sim::plan::workload::Workload;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
-use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::workload::Workload;
 
 /// A mistake in the code of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,14 +3,15 @@
 //! shows.
 
 use serde::Serialize;
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, Message, Node, Op, Recovered, Stored};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::check::invariant::{InvariantViolation, Property};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::{Ctx, Invariants, Message, Node, Op, Recovered};
 use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::Span;
 use shaketable_sim::world;
 
 use super::{Readers, fault, plan};

@@ -9,17 +9,18 @@ mod viewstamped;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::adapters::replicated_log::{Answer, Consensus, ReadId, Replica, ReplicatedLog};
+use shaketable_sim::adapters::tasks::Tasks;
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::facts::{Observation, Role};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::node::{Observation, Role};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::replicated_log::{Answer, Consensus, ReadId, Replica, ReplicatedLog};
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::plan::workload::Workload;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
-use shaketable_sim::tasks::Tasks;
-use shaketable_sim::time::Span;
-use shaketable_sim::workload::Workload;
 use shaketable_sim::world;
 
 const PRIMARY: NodeId = NodeId::at(0);

@@ -1,18 +1,19 @@
 //! The checks of the roles that an adapter reports, and its operator commands.
 
+use shaketable_sim::adapters::replicated_log::{Answer, Consensus, Replica, ReplicatedLog};
+use shaketable_sim::adapters::tasks::Tasks;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::facts::{Observation, Role};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Observation, Role};
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::protocol::{Protocol, ProtocolType};
-use shaketable_sim::replicated_log::{Answer, Consensus, Replica, ReplicatedLog};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::spec::kv::Kv;
-use shaketable_sim::tasks::Tasks;
-use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
 use super::Puts;

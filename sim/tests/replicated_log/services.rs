@@ -4,15 +4,16 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Milestone, Observation};
+use shaketable_sim::adapters::replicated_log::{Answer, Consensus, Replica, ReplicatedLog};
+use shaketable_sim::adapters::tasks::Tasks;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::facts::{Milestone, Observation};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::replicated_log::{Answer, Consensus, Replica, ReplicatedLog};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::kv::Kv;
-use shaketable_sim::tasks::Tasks;
-use shaketable_sim::time::Span;
 use shaketable_sim::world;
 
 use crate::replicated_log::{Puts, fault};

@@ -1,12 +1,13 @@
 //! The host accepts Viewstamped Replication, and detects its mistakes.
 
+use shaketable_sim::adapters::replicated_log::ReplicatedLog;
+use shaketable_sim::adapters::tasks::Tasks;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::replicated_log::ReplicatedLog;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::kv::Kv;
-use shaketable_sim::tasks::Tasks;
-use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::world;
 
 use crate::replicated_log::viewstamped::{Config, Mistake, Viewstamped};

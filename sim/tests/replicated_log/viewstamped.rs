@@ -7,11 +7,11 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Observation, Role};
-use shaketable_sim::replicated_log::{Answer, Consensus, ReadId, Replica};
+use shaketable_sim::adapters::replicated_log::{Answer, Consensus, ReadId, Replica};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::{Observation, Role};
 use shaketable_sim::spec::kv::Kv;
-use shaketable_sim::time::Span;
 
 /// Number of ticks without a message from the primary after which a view change begins.
 const TIMEOUT: u32 = 5;

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::adapters::tasks::{AsyncNode, Io, Tasks};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::{Milestone, VoterSet};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Ctx, LeaseReads, Milestone, NoMessage, Node, Recovered, VoterSet};
+use shaketable_sim::node::{Ctx, LeaseReads, NoInvariants, NoMessage, Node, Recovered};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::register::Register;
-use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
-use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
 use crate::tasks::{Values, alone};

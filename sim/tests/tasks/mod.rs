@@ -8,17 +8,17 @@ use crate::scale::scaled;
 use std::cell::Cell;
 
 use quorum::{Mistake, Quorum};
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::adapters::tasks::{AsyncNode, Io, Request, Tasks};
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{Key, OpId};
-use shaketable_sim::node::{NoMessage, Recovered};
+use shaketable_sim::node::{NoInvariants, NoMessage, Recovered};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::plan::workload::Workload;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::register::{Action, Op, Register, Ret};
-use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
-use shaketable_sim::time::{Ppm, Span};
-use shaketable_sim::workload::Workload;
 use shaketable_sim::world;
 
 /// Reads and writes of one register. No value is written twice.
@@ -59,7 +59,7 @@ fn a_command_that_no_task_reads_has_no_effect() {
     let campaign = PlannedFault::new("campaign", &[("node", "n1")]).expect("a fault").at(Span::millis(100));
     let run = run::<Quorum>(&Plan { faults: vec![campaign], ..plan() }, &Mistake::None, 0);
     assert_eq!((run.coverage.faults, run.coverage.faults_acted), (1, 0));
-    assert_eq!(run.coverage.never_struck[0].reason, shaketable_sim::run::Obstacle::Ignored);
+    assert_eq!(run.coverage.never_struck[0].reason, shaketable_sim::result::Obstacle::Ignored);
 }
 
 #[test]

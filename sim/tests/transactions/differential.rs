@@ -1,9 +1,9 @@
 //! Random histories of lists: small ones are compared with the slow references, large ones come
 //! from databases with known levels.
 
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::transactions::{Key, Level, ListOp, Outcome, Transaction, Value, Verdict, check_lists};
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::time::Ppm;
 
 use crate::scale::sample;
 use crate::transactions::Lists;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::transactions::{Key, ListOp, Outcome, Process, Transaction, TransactionId, Value};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::time::Ppm;
 
 use crate::transactions::Lists;
 use crate::transactions::brute::State;

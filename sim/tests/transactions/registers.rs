@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::transactions::{
     Assumption, Assumptions, Error, Key, Level, Outcome, RegisterOp, Report, Transaction, TransactionId, Value,
     Verdict, check_registers,
 };
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::time::Ppm;
 
 use crate::scale::{sample, scaled};
 use crate::transactions::brute::{self, State, precedes};

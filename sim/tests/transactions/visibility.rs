@@ -2,11 +2,11 @@
 //! transactions, and some set of visible ones for each, explain all reads (Cerone, Bernardi,
 //! Gotsman 2015).
 
+use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::check::linearizable::{Budget, Reason};
 use shaketable_sim::check::transactions::{
     Assumptions, Checkable, Decision, Isolation, Key, Level, ListOp, Outcome, RegisterOp, Seen, Transaction, Value,
 };
-use shaketable_sim::rng::{Seed, Stream};
 
 use crate::scale::sample;
 use crate::transactions::brute::{Execute, State, precedes};

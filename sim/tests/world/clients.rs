@@ -3,15 +3,15 @@
 
 use crate::world::common::{Chatter, adding, again, calm, fault, run, target, trace};
 use serde_json::Value as Json;
-use shaketable_sim::history::Outcome;
-use shaketable_sim::id::{Key, NodeId, OpId};
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::rng::{Delay, Seed, Stream};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::Value;
+use shaketable_sim::plan::workload::{NextRequest, Workload};
 use shaketable_sim::plan::{CheckPlan, ClientPlan, Limits, NetworkPlan, Plan};
-use shaketable_sim::rng::{Delay, Seed, Stream};
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::counter::{self, Counter};
-use shaketable_sim::time::{Instant, Ppm, Span};
-use shaketable_sim::workload::{NextRequest, Workload};
+use shaketable_sim::spec::history::Outcome;
 use shaketable_sim::world::{self, World};
 
 #[test]
@@ -35,7 +35,7 @@ fn what_was_never_answered_is_unknown_and_what_was_always_rejected_has_failed() 
     assert_eq!(run.coverage.completed_ops, 0);
     assert!(run.coverage.unknown_ops > 0, "an attempt at n1 may have had an effect, for all that its client knows");
     let mut tried = run.history.iter().filter(|operation| operation.outcome == Outcome::Failed);
-    assert!(tried.all(|operation| operation.node != shaketable_sim::id::NodeId::at(0)));
+    assert!(tried.all(|operation| operation.node != shaketable_sim::base::id::NodeId::at(0)));
     let lost = Plan { network: NetworkPlan { loss: Ppm::ONE, ..calm().network }, ..calm() };
     let run = crate::world::common::run(&lost, 1);
     assert!(run.history.len() > 4 && run.history.iter().all(|operation| operation.outcome == Outcome::Unknown));

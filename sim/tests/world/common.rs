@@ -2,17 +2,18 @@
 
 use serde::Serialize;
 use serde_json::Value as Json;
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::base::id::{Key, NodeId, OpId, RequestId};
+use shaketable_sim::base::rng::{Delay, Seed, Stream};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::facts::{Command, Milestone, Observation, Role};
 use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault, Start};
-use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
-use shaketable_sim::node::{Command, Ctx, Message, Milestone, Node, Observation, Op, Recovered, Role, Stored};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::{Ctx, Message, NoInvariants, Node, Op, Recovered};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, Limits, NetworkPlan, Plan};
-use shaketable_sim::rng::{Delay, Seed, Stream};
-use shaketable_sim::run::Run;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::{Action, Counter, Op as CounterOp, Ret};
-use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::world;
 
 /// A node that ticks: it writes a record, sends a message to its peers when it is durable, and

@@ -4,15 +4,14 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, Message, Node, Op, Recovered};
+use shaketable_sim::node::{Ctx, Message, NoInvariants, Node, Op, Recovered};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::{Ppm, Span};
 use shaketable_sim::world;
 
 use crate::world::common::adding;

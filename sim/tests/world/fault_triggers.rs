@@ -3,14 +3,15 @@
 
 use crate::world::common::{Chatter, again, calm, fault, run, target, trace};
 use serde_json::Value as Json;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::Role;
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::node::{Node, Role};
+use shaketable_sim::node::Node;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::run::Run;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::{Instant, Span};
 
 const NO_DELAY: (Span, Span) = (Span::ZERO, Span::ZERO);
 

@@ -3,12 +3,13 @@
 
 use crate::world::common::{again, calm, fault, run, target, trace};
 use serde_json::Value as Json;
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::{Indecision, Verdict};
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{Heal, NetworkPlan, Plan};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::run::{Indecision, Sent, Verdict};
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::result::Sent;
 
 /// In the middle of a round of messages, so that some are in flight.
 const AT: Span = Span::millis(504);
@@ -60,7 +61,7 @@ fn planned(kind: &str, params: &[(&'static str, Value)]) -> PlannedFault {
     fault(kind, params, AT, (!instantaneous).then_some(FOR))
 }
 
-fn reached(run: &shaketable_sim::run::Run<shaketable_sim::spec::counter::Counter>, name: &str) -> u64 {
+fn reached(run: &shaketable_sim::result::Run<shaketable_sim::spec::counter::Counter>, name: &str) -> u64 {
     run.coverage.named().into_iter().find(|(known, _)| *known == name).expect("a number of the coverage").1
 }
 

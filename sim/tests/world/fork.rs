@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::world::common::{Chatter, adding, calm, fault, run, target};
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{Fork, Plan};
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::run::{Checkpoint, Run};
+use shaketable_sim::result::{Checkpoint, Run};
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::world::fork;
 
 /// Returns a plan with randomness in everything that draws: links, rules, disks and their faults,

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::check::invariant::NoInvariants;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, Node, Observation, Op, Recovered, Role};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::facts::{Observation, Role};
+use shaketable_sim::node::{Ctx, NoInvariants, Node, Op, Recovered};
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
 use super::common::{TICK, Talk, adding, fault, target};

@@ -5,17 +5,18 @@ use std::collections::BTreeSet;
 
 use crate::world::common::{adding, calm, fault, target};
 use serde::Serialize;
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::facts::{Cluster, Observation, VoterSet};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Cluster, Ctx, Message, Node, Observation, Op, Recovered, VoterSet};
+use shaketable_sim::node::{Ctx, Message, NoInvariants, Node, Op, Recovered};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
 /// A node that serves. It learns the members at boot, and forgets them with its disk.

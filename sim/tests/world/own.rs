@@ -4,17 +4,19 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::check::invariant::{InvariantViolation, Property};
+use shaketable_sim::facts::{Observation, VoterSet};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, NoMessage, Node, Observation, Op, Recovered, VoterSet};
+use shaketable_sim::node::{Ctx, Invariants, NoMessage, Node, Op, Recovered};
 use shaketable_sim::param::{Args, Entry, Raw, RawKind, Value, parse_table_naming};
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
 use crate::world::common::{adding, calm, fault, target};

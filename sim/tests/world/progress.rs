@@ -1,18 +1,17 @@
 //! While faults last, a quorum that is up and connected has to serve somebody.
 
 use crate::world::common::{adding, calm, fault, target};
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, NoMessage, Node, Op, Recovered};
+use shaketable_sim::node::{Ctx, NoInvariants, NoMessage, Node, Op, Recovered};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::expect::MAX_LATENCY;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
 /// A node that serves alone if it is the first, and otherwise only if the cluster is `willing`.

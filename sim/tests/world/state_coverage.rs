@@ -1,9 +1,9 @@
 //! State coverage: different runs reach the same abstract states.
 
 use crate::world::common::{calm, fault, run, target};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::Span;
 
 /// Returns the abstract states of a run with these faults.
 fn seen(faults: Vec<PlannedFault>) -> Vec<u64> {

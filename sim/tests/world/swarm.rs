@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::world::common::{calm, run};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::facts::Milestone;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, DefaultValue, Literal, Param, Shape, Value};
+use shaketable_sim::plan::swarm::{FaultModel, Swarm, TunableParam, Which, aimed, priorities};
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::swarm::{FaultModel, Swarm, TunableParam, Which, aimed, priorities};
-use shaketable_sim::time::{Instant, Ppm, Span};
 
 const TENS: Milestone = Milestone { name: "tens-of-ticks", doc: "times a node has ticked ten times more" };
 

@@ -2,14 +2,13 @@
 
 use std::cell::Cell;
 
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::base::id::RequestId;
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::RequestId;
-use shaketable_sim::node::{Ctx, NoMessage, Node, Op, Recovered};
+use shaketable_sim::node::{Ctx, NoInvariants, NoMessage, Node, Op, Recovered};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::time::Span;
 use shaketable_sim::world;
 
 use crate::world::common::adding;

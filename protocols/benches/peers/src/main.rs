@@ -3,8 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::world;
 
 #[path = "../../../../sim/benches/bare/mod.rs"]

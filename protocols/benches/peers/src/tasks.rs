@@ -1,13 +1,12 @@
 //! Nodes that answer every message, and nodes that hear a leader's heartbeats, as async tasks of
 //! Shaketable.
 
-use shaketable_sim::check::invariant::NoInvariants;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::Recovered;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::node::{Recovered, NoInvariants};
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::spec::counter::Counter;
-use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
-use shaketable_sim::time::Span;
+use shaketable_sim::adapters::tasks::{AsyncNode, Io, Tasks};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::world;
 
 use crate::calm::{Ball, NODES, no_workload, plan};

@@ -2,7 +2,7 @@
 //!
 //! A planted bug is one line in the tables below. The correct code does not know about any of them.
 
-use shaketable_sim::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{NodeId, RequestId};
 
 use super::AtomicCommit;
 use super::rules::{Access, Memory, Rules};

@@ -1,7 +1,8 @@
 //! Planted bugs that change what a correct node has asked for.
 
-use shaketable_sim::id::RequestId;
-use shaketable_sim::node::{DiskError, Effect, EffectOf, Observation};
+use shaketable_sim::base::id::RequestId;
+use shaketable_sim::facts::Observation;
+use shaketable_sim::node::{DiskError, Effect, EffectOf};
 
 use super::super::AtomicCommit;
 use super::super::coordinator::Phase;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::check::invariant::InvariantViolation;
-use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Span;
+use shaketable_sim::spec::history::{History, Outcome};
 
 use super::super::Dynamo;
 use super::super::versions::{Dot, Versions};

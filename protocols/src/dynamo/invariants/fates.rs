@@ -5,11 +5,11 @@ use crate::shared::nested_map::NestedMap;
 use std::collections::BTreeSet;
 use std::mem;
 
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now};
-use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::{Map, Set};
-use shaketable_sim::time::{Instant, Span};
 
 use super::super::versions::{Dot, Past};
 

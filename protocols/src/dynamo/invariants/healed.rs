@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::{Map, Set};
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::Spec;
 
 use super::super::Dynamo;

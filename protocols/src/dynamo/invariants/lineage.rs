@@ -5,8 +5,8 @@ use crate::shared::nested_map::NestedMap;
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use shaketable_sim::id::Key;
-use shaketable_sim::sorted::Set;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Set;
 
 use super::super::versions::Dot;
 

@@ -1,6 +1,7 @@
 //! Planted bugs that change a node's effects, and not its decisions.
 
-use shaketable_sim::node::{Effect, EffectOf, Observation};
+use shaketable_sim::facts::Observation;
+use shaketable_sim::node::{Effect, EffectOf};
 use shaketable_sim::spec::any::Any;
 
 use crate::paxos::types::{Msg, Record};

@@ -1,9 +1,9 @@
 //! Ballots: each is prepared once, by one node; its leader proposes only with the promises of a
 //! quorum, and what is chosen already (§2.2, §2.5).
 
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::invariant::InvariantViolation;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 use super::super::types::{Ballot, Slot};
 use super::{AGREEMENT, ONE_VALUE_PER_BALLOT, Proposed, Safety, View};

@@ -2,10 +2,10 @@
 
 use std::hash::Hash;
 
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 use super::super::ledger::Change;
 use super::super::types::{Ballot, Slot, Value, Vote};

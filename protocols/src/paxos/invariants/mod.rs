@@ -9,12 +9,13 @@
 //! - A node that has dropped slots knows them to be decided, and has those decisions in its
 //!   snapshot.
 
-use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::history::History;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::{Excess, Invariants};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::History;
 
 use super::configuration::{Configuration, EffectiveConfiguration};
 use super::leader::Proposal;

@@ -2,9 +2,8 @@
 //! which keeps every past state and checks the properties word by word over all of them, must come
 //! to the same result.
 
-use shaketable_sim::id::ClientId;
-use shaketable_sim::id::OpId;
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::base::id::{ClientId, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::spec::register::Register;
 
 use super::super::quorums::Sizes;
@@ -300,11 +299,11 @@ fn a_slot_applied_before_the_one_below_it_is_known_breaks_the_order() {
 
 #[test]
 fn what_nobody_asked_for_must_not_be_decided() {
-    use shaketable_sim::history::{Moment, Operation, Outcome};
-    use shaketable_sim::id::Key;
+    use shaketable_sim::base::id::Key;
+    use shaketable_sim::base::time::Instant;
     use shaketable_sim::node::{Ctx, Node, Recovered};
+    use shaketable_sim::spec::history::{Moment, Operation, Outcome};
     use shaketable_sim::spec::register::{Action, Op};
-    use shaketable_sim::time::Instant;
 
     let args = shaketable_sim::param::Args::defaults(super::super::config::PARAMS);
     let config = super::super::Config::from_args(&args, NODES).unwrap();

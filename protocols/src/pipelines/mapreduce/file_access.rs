@@ -1,11 +1,11 @@
 //! How the scheduler, workers and readers use the file system: as its clients, through a metadata
 //! server.
 
-use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::node::{Effect, EffectOf};
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::{any, files};
-use shaketable_sim::time::{Instant, Span};
 
 use super::jobs::Ret;
 use super::messages::Msg;

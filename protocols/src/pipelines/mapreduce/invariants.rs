@@ -1,11 +1,11 @@
 //! The invariants of MapReduce, and those of its file system. The history check compares each
 //! output with a sequential run.
 
-use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::Node;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::{Excess, Invariants, Node};
+use shaketable_sim::spec::history::History;
 
 use super::jobs::{JobId, Jobs};
 use super::messages::{AttemptId, TaskId};

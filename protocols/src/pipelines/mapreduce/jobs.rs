@@ -7,9 +7,9 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, OpId};
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::param::{Args, Param};
-use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::files::{self, Name};
 use shaketable_sim::spec::{Spec, any};
 

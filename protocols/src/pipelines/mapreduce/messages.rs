@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::{Message, Node};
 use shaketable_sim::spec::files;
 

@@ -1,6 +1,7 @@
 //! Milestones: internal steps of nodes that a scenario can require of its runs.
 
-use shaketable_sim::node::{Milestone, Node};
+use shaketable_sim::facts::Milestone;
+use shaketable_sim::node::Node;
 
 use crate::files::FileSystem;
 use crate::shared::tables::{joined, milestones};

@@ -16,9 +16,11 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{self, Cluster, Command, LeaseReads, Milestone, Node, Observation, Recovered, VoterSet};
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, VoterSet};
+use shaketable_sim::node::{LeaseReads, Node, Recovered};
+use shaketable_sim::{facts, node};
 
 mod bugs;
 mod catalogue;
@@ -100,8 +102,8 @@ impl MapReduce {
     /// Starts or stops the scheduler as the leadership changes, and lets it act.
     fn schedule(&mut self, ctx: &mut Ctx<'_>) {
         let Observation { role, epoch: term, .. } = self.files.observe();
-        self.scheduler.take_if(|scheduler| role != node::Role::Leader || scheduler.term != term);
-        if role == node::Role::Leader {
+        self.scheduler.take_if(|scheduler| role != facts::Role::Leader || scheduler.term != term);
+        if role == facts::Role::Leader {
             let scheduler = self.scheduler.get_or_insert_with(|| Scheduler::new(self.settings, term));
             scheduler.tick(&self.files.groups()[0], ctx);
         }

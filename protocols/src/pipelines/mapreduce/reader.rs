@@ -1,10 +1,10 @@
 //! Reads the output of a job for a client: waits for the manifest, then downloads the files that it
 //! lists.
 
-use shaketable_sim::id::{ClientId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::spec::files::{self, Action, Name};
-use shaketable_sim::time::{Instant, Span};
 
 use super::Ctx;
 use super::file_access::FileCall;

@@ -4,10 +4,10 @@
 //! is harmless: it names only its own files in a manifest, and deletes no other's while the job
 //! exists.
 
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::spec::files::{Action, Name};
-use shaketable_sim::time::Instant;
 
 use super::file_access::FileCall;
 use super::jobs::JobId;

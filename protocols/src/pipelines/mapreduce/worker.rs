@@ -1,7 +1,7 @@
 //! A worker: runs the attempts that the scheduler launches, and serves map outputs to reducers.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::files::{self, Action};
 
 use super::file_access::FileCall;

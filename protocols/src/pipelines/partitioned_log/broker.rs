@@ -1,6 +1,6 @@
 //! A broker: registers with the controller, and routes requests to its replicas.
 
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
 
 use super::log::Epoch;
 use super::machine::Step;

@@ -1,9 +1,10 @@
 //! The parameters, node kinds and fault model of the partitioned log.
 
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Literal, Param};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee, Mode, Protocol, ProtocolType};
-use shaketable_sim::swarm::{FaultModel, TunableParam};
+use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
+use shaketable_sim::protocol::{ExtraFault, Guarantee, Mode, Protocol, ProtocolType};
 
 use super::metadata::TopicConfig;
 use super::{Acks, Config, Part, Server, Settings, bugs, messages, milestones, rules};
@@ -189,11 +190,11 @@ fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
 
 #[cfg(test)]
 mod tests {
+    use shaketable_sim::base::id::{Key, OpId};
+    use shaketable_sim::base::rng::{Seed, Stream};
+    use shaketable_sim::base::time::{Instant, Span};
     use shaketable_sim::faults::PlannedFault;
-    use shaketable_sim::id::{Key, OpId};
     use shaketable_sim::plan::Heal;
-    use shaketable_sim::rng::{Seed, Stream};
-    use shaketable_sim::time::{Instant, Span};
     use shaketable_sim::world::run;
 
     use super::*;

@@ -1,8 +1,8 @@
 //! An agent as a member of the consumer group. On each tick, it processes the records that it has
 //! fetched, and polls for more. It commits its offsets when those arrive.
 
-use shaketable_sim::id::Key;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Map;
 
 use super::group::Assignment;
 use super::machine::Step;

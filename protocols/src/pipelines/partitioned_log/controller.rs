@@ -1,8 +1,9 @@
 //! The active controller: publishes metadata, expires sessions and writes transaction markers.
 
-use shaketable_sim::id::{ClientId, Key, NodeId};
-use shaketable_sim::node::{Node, Role};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{ClientId, Key, NodeId};
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::Node;
 
 use super::log::{Body, Epoch, Record};
 use super::machine::{Phase, State, Step};

@@ -1,8 +1,8 @@
 //! The consumer group: its members, their partitions and the committed offsets.
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 
 use super::rules::Rules;
 use crate::pipelines::records::Offset;

@@ -3,8 +3,8 @@
 
 use std::cmp::Ordering;
 
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 
 use super::log::{Body, Entry, Epoch, Log, LogEnd, Record};
 use super::machine::Step;

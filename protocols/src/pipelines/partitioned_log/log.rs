@@ -3,8 +3,8 @@
 use std::fmt;
 
 use serde::{Serialize, Serializer};
-use shaketable_sim::id::ClientId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::base::sorted::Map;
 
 use crate::pipelines::records::{Batch, Offset};
 

@@ -1,7 +1,7 @@
 //! The messages between nodes, and the journal of a broker.
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, OpId};
+use shaketable_sim::base::id::{Key, OpId};
 use shaketable_sim::node::Message;
 
 use super::log::{Body, Entry, Epoch, LogEnd, Prefix, Record};

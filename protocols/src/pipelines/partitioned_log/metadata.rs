@@ -1,8 +1,8 @@
 //! The metadata that controllers replicate and publish: brokers, leaders, ISRs and the group.
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 
 use super::group::Group;
 use super::log::{Epoch, LogEnd};

@@ -22,9 +22,9 @@
 //! - Consumers always read committed records. Kafka's default is `read_uncommitted`.
 //! - Retention is by record count and only below the group's offset, not by time or size.
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Milestone, VoterSet};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::{Milestone, VoterSet};
 
 mod broker;
 mod bugs;

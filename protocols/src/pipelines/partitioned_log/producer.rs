@@ -3,9 +3,9 @@
 //! The producer id is the client's, and the sequence number is that of its operation. So a retry
 //! is deduplicated even if it goes through another agent.
 
-use shaketable_sim::id::{ClientId, Key, OpId, RequestId};
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{ClientId, Key, OpId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
 
 use super::log::{Body, Epoch, Record};
 use super::machine::{Outcome, Step};

@@ -1,6 +1,6 @@
 //! A broker's replica of a partition: its changes of role, and the follower's side of replication.
 
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
 
 use super::leader::{Leader, Leadership};
 use super::log::{Epoch, Log};

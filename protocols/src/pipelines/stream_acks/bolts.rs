@@ -1,7 +1,7 @@
 //! The bolts of a worker, and the acker.
 
-use shaketable_sim::id::Key;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Map;
 
 use super::{Config, Ctx, Msg, SPOUT, TupleId, milestones};
 use crate::pipelines::log_server::{LOG_SERVER, Output};

@@ -1,10 +1,11 @@
 //! The parameters, node kinds and fault model of the topology.
 
+use shaketable_sim::base::time::Ppm;
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Param};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, Protocol, ProtocolType};
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::Ppm;
+use shaketable_sim::plan::swarm::FaultModel;
+use shaketable_sim::protocol::{Protocol, ProtocolType};
 
 use super::{Config, MESSAGES, Part, bugs, milestones, rules};
 use crate::pipelines::{Errors, register, timing_errors, workload};

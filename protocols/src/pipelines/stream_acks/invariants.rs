@@ -1,9 +1,10 @@
 //! The invariants of tuple trees: what the spout takes for done is in all outputs.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::invariant::{InvariantViolation, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
+use shaketable_sim::spec::history::History;
 
 use super::{Config, Offsets, Part, Role};
 use crate::pipelines::Checked;
@@ -127,7 +128,7 @@ impl Monitor {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::time::Instant;
+    use shaketable_sim::base::time::Instant;
 
     use super::*;
 

@@ -8,10 +8,11 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId, RequestId};
-use shaketable_sim::node::{self, Message, Milestone, Node, Recovered, VoterSet};
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::{Milestone, VoterSet};
+use shaketable_sim::node::{self, Message, Node, Recovered};
 
 mod bolts;
 mod bugs;

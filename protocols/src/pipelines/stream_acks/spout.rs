@@ -1,7 +1,7 @@
 //! The spout: emits input records, replays them on a timeout, and commits its offsets.
 
-use shaketable_sim::id::Key;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Map;
 
 use super::{Config, Ctx, Msg, TupleId, milestones};
 use crate::pipelines::log_server::{LOG_SERVER, Output};

@@ -1,10 +1,11 @@
 //! The parameters, node kinds and fault model of the checkpointing job.
 
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Param};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee, Protocol, ProtocolType};
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::{Ppm, Span};
+use shaketable_sim::plan::swarm::FaultModel;
+use shaketable_sim::protocol::{ExtraFault, Guarantee, Protocol, ProtocolType};
 
 use super::{Config, Part, bugs, messages, milestones, rules};
 use crate::pipelines::{Errors, register, timing_errors, workload};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use serde::Serialize;
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 
 use super::ids::CheckpointId;
 use super::rules::Rules;

@@ -1,9 +1,10 @@
 //! The invariants of the checkpointing job. All of them concern the state of the log server.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
+use shaketable_sim::spec::history::History;
 
 use super::ids::CheckpointId;
 use super::messages::Checkpoint;
@@ -167,8 +168,8 @@ impl Monitor {
 
 #[cfg(test)]
 mod tests {
+    use shaketable_sim::base::time::Instant;
     use shaketable_sim::node::Recovered;
-    use shaketable_sim::time::Instant;
 
     use super::*;
     use crate::pipelines::log_server::{Output, Topics};

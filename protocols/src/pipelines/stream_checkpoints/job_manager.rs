@@ -1,9 +1,9 @@
 //! A job manager. The holder of the lease deploys the job on the live task managers, and
 //! coordinates its checkpoints. Any change of those task managers restarts the job.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::ids::{Attempt, CheckpointId};
 use super::messages::{Checkpoint, Deployment, JobMsg, Msg};

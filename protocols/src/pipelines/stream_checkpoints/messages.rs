@@ -1,9 +1,9 @@
 //! The messages of the checkpointing job, and the content of a checkpoint.
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Message;
-use shaketable_sim::sorted::Map;
 
 use super::channel::{Element, Window};
 use super::ids::{Attempt, CheckpointId, TransactionId};

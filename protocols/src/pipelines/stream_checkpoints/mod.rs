@@ -16,9 +16,10 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{self, Milestone, Node, Observation, Recovered, Role, VoterSet};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::{Milestone, Observation, Role, VoterSet};
+use shaketable_sim::node::{self, Node, Recovered};
 
 mod bugs;
 mod catalogue;

@@ -2,9 +2,9 @@
 //! the sinks' transactions.
 
 use serde::Serialize;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Recovered;
-use shaketable_sim::sorted::Map;
 
 use super::ids::{Attempt, TransactionId};
 use super::messages::{Checkpoint, JobMsg, Msg};

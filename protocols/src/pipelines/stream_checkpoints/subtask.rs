@@ -1,7 +1,7 @@
 //! A task manager, and its subtask: a source, the `count` operator and a sink.
 
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
 
 use super::channel::{Element, InputGate, Window};
 use super::ids::{Attempt, CheckpointId};

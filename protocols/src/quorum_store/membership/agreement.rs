@@ -1,7 +1,7 @@
 //! Agrees on the next members, by single-decree Paxos among the present ones (Paxos §2.2).
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 
 use super::types::{Acceptor, Body, Layer, Round, Saved, Vote};
 use super::{Ctx, RingNode};

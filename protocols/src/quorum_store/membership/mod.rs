@@ -1,4 +1,4 @@
-//! Adds and removes members while every key stays linearizable. This module has no stable API.
+//! Adds and removes members while every key stays linearizable.
 //!
 //! The design follows Lynch & Shvartsman, "RAMBO", 2002: consensus orders the configurations, and
 //! operations use all that are active.
@@ -18,13 +18,14 @@ mod agreement;
 mod transfer;
 mod types;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{
-    self, Cluster, Command, Milestone, Node, Observation, Op, Recovered, Role, Stored, VoterSet,
-};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::check::invariant::{InvariantViolation, Now, Property, Selection};
+use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, Role, VoterSet};
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node;
+use shaketable_sim::node::{Invariants, Node, Op, Recovered};
 use shaketable_sim::spec::any::{Any, State};
+use shaketable_sim::spec::history::History;
 
 use super::envelope::{Envelope, Stamp};
 use super::invariants::Register;
@@ -181,7 +182,7 @@ impl Node for RingNode {
         details
     }
 
-    fn show(&self, view: &mut shaketable_sim::view::View<'_>) {
+    fn show(&self, view: &mut shaketable_sim::facts::view::View<'_>) {
         self.store.show(view);
     }
 }

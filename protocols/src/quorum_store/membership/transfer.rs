@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::{Map, Set};
 use shaketable_sim::spec::any::State;
 
 use super::types::Body;

@@ -4,8 +4,8 @@
 //! With a mean load of m, no member keeps more than ⌈(1 + ε) m⌉ keys. A change of the membership
 //! moves O(1/ε²) times the minimum in expectation.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Ppm;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Ppm;
 
 use super::ring::Ring;
 use super::{Member, Placement, Point, spread};

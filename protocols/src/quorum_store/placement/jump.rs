@@ -3,7 +3,7 @@
 //! Lamping & Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014. Members are numbered
 //! from 0, and only the last can leave without moving many keys. It does not support weights.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::{Member, Placement, Point, hash, spread};
 

@@ -13,8 +13,8 @@
 
 use std::fmt::Debug;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sort::CompactSort;
 
 pub mod bounded;
 pub mod jump;

@@ -5,7 +5,7 @@
 //! (Karger et al., "Consistent Hashing and Random Trees", 1997, §1). The survey shows it for
 //! comparison; no store here uses it.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::{Member, Placement, Point, spread};
 

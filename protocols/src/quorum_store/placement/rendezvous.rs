@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::iter;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::{Member, Placement, Point, hash, spread};
 

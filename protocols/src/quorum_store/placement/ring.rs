@@ -5,7 +5,7 @@
 //! the ring, its virtual nodes. So its share is near the mean, and when it leaves, its load is
 //! spread over many others (DeCandia et al., "Dynamo", 2007, §4.2).
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::{Member, Placement, Point, hash, spread};
 

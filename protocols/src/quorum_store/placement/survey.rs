@@ -1,8 +1,8 @@
 //! Survey of the placements: how evenly they spread keys, and how many keys move when a node joins
 //! or leaves.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Ppm;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Ppm;
 
 use super::bounded::Bounded;
 use super::jump::Jump;

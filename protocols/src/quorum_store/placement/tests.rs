@@ -10,7 +10,7 @@ use super::ring::Ring;
 use super::survey::Moved;
 use super::*;
 use crate::scale::scaled;
-use shaketable_sim::time::Ppm;
+use shaketable_sim::base::time::Ppm;
 
 fn members(count: usize) -> Vec<Member> {
     NodeId::all(count).map(Member::alone).collect()

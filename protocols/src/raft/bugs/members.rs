@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use crate::raft::configuration::{Change, Voters};
 use crate::raft::rules::{Changing, Rules, Standing};

@@ -1,6 +1,7 @@
 //! Planted bugs that change a server's effects or its state, and not its decisions.
 
-use shaketable_sim::node::{Effect, EffectOf, Node, Observation, Role as NodeRole};
+use shaketable_sim::facts::{Observation, Role as NodeRole};
+use shaketable_sim::node::{Effect, EffectOf, Node};
 use shaketable_sim::spec::any::Any;
 
 use crate::raft::recovery::journal_of;

@@ -1,8 +1,8 @@
 //! Finds out which checks an event asks for. Most events change nothing that is checked, and must
 //! cost little.
 
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::invariant::InvariantViolation;
-use shaketable_sim::id::NodeId;
 use shaketable_sim::spec::Spec;
 
 use super::{RaftInvariants, View, votes};

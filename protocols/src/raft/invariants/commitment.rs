@@ -1,9 +1,9 @@
 //! Committed entries: a leader commits only what a quorum has, later leaders have it, and no server
 //! applies anything else there (§5.3, §5.4).
 
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 use super::{Committed, KNEW, LEADER_COMPLETENESS, RaftInvariants, STATE_MACHINE_SAFETY, View};
 use crate::raft::configuration::Configuration;

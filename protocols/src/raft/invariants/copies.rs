@@ -5,9 +5,9 @@
 //! survive is found at the leader that relies on it, in its `matchIndex`. Only a conflicting entry
 //! of a later leader may take the place of an entry that was counted.
 
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 use super::{KNEW, LEADER_COMPLETENESS, RaftInvariants};
 use crate::raft::progress::Progress;

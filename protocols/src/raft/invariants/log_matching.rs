@@ -2,10 +2,10 @@
 
 use std::hash::Hash;
 
+use shaketable_sim::base::digest::Digest;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::invariant::{InvariantViolation, Selection};
-use shaketable_sim::digest::Digest;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 use super::{LOG_MATCHING, RaftInvariants, STATE_MACHINE_SAFETY, Seen, Variant, Variants, View, members};
 use crate::raft::types::{EntryId, LogIndex, Payload, Term};

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::invariant::InvariantViolation;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 use super::{RaftInvariants, View};
 use crate::raft::configuration::Configuration;

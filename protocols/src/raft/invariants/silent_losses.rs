@@ -4,10 +4,10 @@
 //! notices the loss by the heartbeats of the leader that knows what it has acknowledged. Unless it
 //! had the time for that, what it has forgotten explains a violation that rests on it.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
 
 use super::RaftInvariants;
 use super::changes::Glance;

@@ -4,11 +4,11 @@
 use crate::raft::types::EntryId;
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::node::{Ctx, Node, Recovered};
 use shaketable_sim::param::Args;
-use shaketable_sim::rng::Seed;
 use shaketable_sim::spec::register::Register;
-use shaketable_sim::time::Instant;
 
 use super::super::config::PARAMS;
 use super::super::configuration::Configuration;
@@ -38,7 +38,7 @@ impl State {
 
     fn appending(mut self, entries: &[(u64, u64)]) -> State {
         for &(term, content) in entries {
-            let id = shaketable_sim::id::OpId { client: shaketable_sim::id::ClientId::at(0), seq: 1 };
+            let id = shaketable_sim::base::id::OpId { client: shaketable_sim::base::id::ClientId::at(0), seq: 1 };
             self.log.push(Entry::new(Term::new(term), Payload::Command { id, op: content }));
         }
         self

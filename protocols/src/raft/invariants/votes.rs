@@ -7,10 +7,10 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::view::Subject;
+use shaketable_sim::facts::view::Subject;
 
 use super::ELECTION_SAFETY;
 use crate::raft::configuration::Configuration;

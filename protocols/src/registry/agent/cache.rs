@@ -1,7 +1,7 @@
 //! An agent's copy of all entries, which a watch at any one server keeps up to date.
 
-use shaketable_sim::id::{Key, NodeId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{self, Any};
 

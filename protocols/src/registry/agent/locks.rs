@@ -3,8 +3,8 @@
 //!
 //! It writes back after reads too: only the write shows that no other owner came in between.
 
-use shaketable_sim::id::{ClientId, Key, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, Key, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{self, Any};
 

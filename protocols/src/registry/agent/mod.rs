@@ -3,8 +3,8 @@
 
 use std::fmt;
 
-use shaketable_sim::id::{ClientId, NodeId, RequestId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::id::{ClientId, NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{self, Any};
 

@@ -1,7 +1,7 @@
 //! An agent's session, and the renewals of its lease (Chubby §2.8).
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Instant;
 
 use crate::host::layer::Call;
 use crate::registry::machine::{Ret, Step};

@@ -1,9 +1,9 @@
 //! Compares what agents are told of their leases and locks with when their sessions end.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Selection};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Instant, Span};
 
 use super::{Checked, LEASE_KEPT, OWNER_LIVES, TOKENS_GROW};
 use crate::registry::types::{Lock, Revision, SessionId, Token};

@@ -3,12 +3,13 @@
 //! Every change has a revision, so nothing is searched: the monitor notes each from the first
 //! server that has applied it, and compares what an agent is told at the event at which it is.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::{Node, Role};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::{Invariants, Node};
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::spec::history::History;
 
 mod leases;
 mod watches;

@@ -1,9 +1,9 @@
 //! Compares what watchers are told with all events that there have been.
 
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Selection};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Instant;
 
 use super::{Checked, WATCH_COMPLETE, WATCH_ORDERED};
 use crate::registry::partial;

@@ -1,10 +1,10 @@
 //! Which nodes are agents, and to which of them a client is sent.
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::VoterSet;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::VoterSet;
 use shaketable_sim::param::ParamError;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::Span;
 
 use crate::shared::params::error;
 

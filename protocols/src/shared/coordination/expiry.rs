@@ -4,8 +4,8 @@
 //! the leader ends a session early. A new leader begins with an empty table, which gives every
 //! session its whole time again.
 
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
 
 /// For how many ticks each session has been silent.
 #[derive(Clone, Debug)]

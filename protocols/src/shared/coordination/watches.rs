@@ -1,6 +1,6 @@
 //! A server's table of watches. Each fires once, and its owner sets it again.
 
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sorted::Map;
 
 /// Watches `W`, each of which names its owner and what it is about, with the number `N` (revision,
 /// zxid) up to which the owner knows that.

@@ -3,10 +3,10 @@
 
 use std::hash::Hash;
 
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::{Map, Set};
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Selection};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::{Map, Set};
 
 use super::super::proposer::Attempt;
 use super::super::types::{Ballot, Vote};

@@ -9,12 +9,13 @@ use crate::shared::nested_map::NestedMap;
 use std::collections::BTreeMap;
 use std::hash::Hash;
 
-use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, Now, Property, Selection};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::history::History;
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::check::invariant::{InvariantViolation, Now, Property, Selection};
+use shaketable_sim::facts::view::Subject;
+use shaketable_sim::node::{Excess, Invariants};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::view::Subject;
+use shaketable_sim::spec::history::History;
 
 use super::learner::Heard;
 use super::proposer::Attempt;

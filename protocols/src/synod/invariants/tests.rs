@@ -262,7 +262,7 @@ fn p2c_word_by_word(instance: &Instance, ballot: Ballot, value: u64) -> bool {
 
 #[test]
 fn p2c_is_what_trying_all_majorities_says() {
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
     let mut rng = Seed(1).stream("votes");
     let mut held = 0;
     for case in 0..20_000 {

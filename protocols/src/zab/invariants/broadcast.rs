@@ -3,9 +3,9 @@
 
 use std::rc::Rc;
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Selection};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
 
 use super::data::Data;
 use super::{Checked, violated};

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::check::invariant::NodeEvent;
-use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Ret};
 

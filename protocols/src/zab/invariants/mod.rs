@@ -4,11 +4,12 @@
 
 use std::fmt;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::Instant;
+use shaketable_sim::spec::history::History;
 
 mod broadcast;
 mod data;

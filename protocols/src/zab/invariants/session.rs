@@ -1,8 +1,8 @@
 //! What an agent may see: a tree that never goes back, and no watched change without its event.
 
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::check::invariant::{NodeEvent, Selection};
-use shaketable_sim::id::Key;
-use shaketable_sim::sorted::Map;
 
 use super::data::Data;
 use super::{Checked, violated};

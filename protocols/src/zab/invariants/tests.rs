@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shaketable_sim::id::{ClientId, Key, OpId};
+use shaketable_sim::base::id::{ClientId, Key, OpId};
 use shaketable_sim::spec::any::{Op, Ret, State};
 use shaketable_sim::spec::kv;
 

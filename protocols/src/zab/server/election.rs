@@ -1,7 +1,7 @@
 //! ZooKeeper's fast leader election: each server passes on the best vote of the highest round,
 //! until a quorum shares it. The vote of an observer only asks who leads.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::Replica;
 use crate::shared::node_set::NodeSet;

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::mem;
 
-use shaketable_sim::id::{Key, NodeId, OpId};
+use shaketable_sim::base::id::{Key, NodeId, OpId};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
 

@@ -5,7 +5,7 @@
 
 use std::mem;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::primary::Primary;
 use super::{Replica, Step};

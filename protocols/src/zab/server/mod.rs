@@ -3,8 +3,9 @@
 use std::mem;
 use std::rc::Rc;
 
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Observation, Recovered, Role};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::facts::{Observation, Role};
+use shaketable_sim::node::Recovered;
 
 mod election;
 mod follower;

@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use shaketable_sim::id::{NodeId, OpId};
+use shaketable_sim::base::id::{NodeId, OpId};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op, Ret};
 

@@ -9,7 +9,7 @@ mod markdown;
 mod plot;
 mod timeline;
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use crate::text::{Tint, counted, grouped, long_span};
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::escape::escaped;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::escape::escaped;
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 const BILLION: i128 = 1_000_000_000;
 

@@ -1,7 +1,7 @@
 //! Metrics as text: OpenMetrics for a whole run, the format of Prometheus for one moment.
 
 use serde_json::{Value, json};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::Metrics;
 use super::catalogue::{Kind, Metric};

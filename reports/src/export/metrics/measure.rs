@@ -1,9 +1,9 @@
 //! What the events of a run do to its metrics.
 
 use serde_json::Value;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::{Map, Set};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::catalogue::{self as metric, Metric};
 use super::decimal::Decimal;

@@ -18,7 +18,7 @@ mod scrape;
 mod tests;
 mod truth;
 
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use crate::recording::{LaneAt, Recording};
 use crate::text::grouped;

@@ -1,8 +1,8 @@
 //! Further names and labels for metrics, so that the rules of a real system apply to a run.
 
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::nearest;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Span;
 
 use super::catalogue::{self as metric, Kind, Metric};
 use super::decimal::{Decimal, Spelling};

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::str::FromStr;
 
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::Metrics;
 use super::decimal::Decimal;

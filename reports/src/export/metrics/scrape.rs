@@ -1,6 +1,6 @@
 //! The values of metrics at the times of scrapes. A scrape sees all events of its instant.
 
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::Metrics;
 use super::catalogue::{Kind, RESTARTS, UP};

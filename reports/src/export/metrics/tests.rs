@@ -165,7 +165,7 @@ fn a_rule_that_is_right_meets_every_demand_and_one_with_another_wait_does_not() 
     let expectation: Expectation = "A=node-down/30s".parse().unwrap();
     let mut failures = [0; 3];
     for seed in 0..100 {
-        let mut stream = shaketable_sim::rng::Seed(seed).stream("spans");
+        let mut stream = shaketable_sim::base::rng::Seed(seed).stream("spans");
         let mut edges: Vec<Instant> = (0..8).map(|_| second(stream.below(600))).collect();
         edges.sort();
         let spans: Vec<_> = edges.chunks(2).map(|pair| pair[0]..pair[1]).collect();

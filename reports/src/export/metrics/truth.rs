@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Set;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Set;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::Metrics;
 use super::catalogue::{HAS_LEADER, IS_LEADER, SYNC_DURATION, UP};

@@ -6,9 +6,9 @@ mod points;
 mod spans;
 
 use serde_json::{Map, Value, json};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted;
+use shaketable_sim::base::time::Instant;
 
 use super::view::View;
 use crate::recording::{LaneAt, LaneKind, Place, Recording};

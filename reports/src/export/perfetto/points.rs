@@ -1,7 +1,7 @@
 //! Entries at a point in time: events, messages, marks and counters.
 
 use serde_json::{Map, Value, json};
-use shaketable_sim::sorted;
+use shaketable_sim::base::sorted;
 
 use super::{MOMENT, NETWORK, Of, Row, Sheet};
 use crate::collect::CollectSorted;

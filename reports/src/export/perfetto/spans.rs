@@ -1,7 +1,7 @@
 //! Entries that last: roles, pauses, faults and operations.
 
 use serde_json::json;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::{FAULTS, MOMENT, Of, Sheet};
 use crate::export::history::{fate, part};

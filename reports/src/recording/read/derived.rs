@@ -1,7 +1,7 @@
 //! Derives lost messages, state changes, fault spans and client operations from an event's line.
 
-use shaketable_sim::sorted;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::sorted;
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::trace::json::{self, Object};
 
 use super::{Reader, kind_of};

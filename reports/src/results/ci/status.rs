@@ -1,7 +1,7 @@
 //! Whether a scenario has its properties.
 
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::plan::expect::SHARE;
-use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};
 use crate::results::checks::{CheckResult, Checklist, covers};

@@ -5,8 +5,9 @@
 mod omissions;
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass, RemarkEffect, split_property};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::properties::split_property;
+use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 
 use super::properties::PropertyResult;
 use crate::text::{Tint, counted, grouped};

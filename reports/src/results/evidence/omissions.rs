@@ -1,10 +1,10 @@
 //! The gaps that name something: a stated fault that runs lack, or a node that need not recover.
 
 use serde_json::{Map, Value, json};
-use shaketable_sim::protocol::internal::Remark;
-use shaketable_sim::run::{NeverStruck, Obstacle};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::text::first_items;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::text::first_items;
+use shaketable_sim::result::remark::Remark;
+use shaketable_sim::result::{NeverStruck, Obstacle};
 
 use super::{Evidence, Gap, UNINJECTED_FAULT};
 use crate::text::{counted, grouped, visible};

@@ -1,5 +1,5 @@
 use serde_json::{Value, json};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::*;
 use crate::Exit;

@@ -1,6 +1,6 @@
 //! Drawings of operations that contradict each other.
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::{Extent, omitted, on, paragraph, short};
 use crate::results::check::{Act, Contradiction, Exclusion, Origin};

@@ -1,7 +1,7 @@
 //! The table of consistency levels, and the anomalies of transactions.
 
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::text::first_items;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::text::first_items;
 
 use super::{Extent, indented, omitted, paragraph};
 use crate::results::check::{Act, Anomaly, Clash, Exclusion, Finding, Findings, Judged, Violation};

@@ -4,8 +4,8 @@
 //! GitHub shows ten annotations of a kind for each step and silently drops the rest. The last one
 //! therefore counts the others.
 
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::text::and_more;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::text::and_more;
 
 use crate::Exit;
 use crate::results::checks::Checklist;

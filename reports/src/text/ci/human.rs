@@ -3,8 +3,8 @@
 
 use std::cmp::Reverse;
 
-use shaketable_sim::run::Coverage;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::result::Coverage;
 
 use crate::Exit;
 use crate::results::checks::Checklist;

@@ -1,8 +1,8 @@
 //! The end of a hunt's short report: one table of what was tried, the gaps, and the result.
 
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::text::and_more;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::text::and_more;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::finding::WIDTH;
 use super::{is_to_review, sentence, unusable_runs};

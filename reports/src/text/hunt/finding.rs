@@ -1,6 +1,6 @@
 //! One finding of a hunt in a few lines: the wrong behaviour, the faults, and the replay command.
 
-use shaketable_sim::run::Verdict;
+use shaketable_sim::check::Verdict;
 
 use super::is_to_review;
 use crate::cause::contents::{cut, log_line};

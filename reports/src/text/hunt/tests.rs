@@ -1,5 +1,5 @@
-use shaketable_sim::run::Coverage;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::Coverage;
 
 use super::*;
 use crate::Exit;

@@ -1,7 +1,7 @@
 //! Reassembly, and the outcomes of requests on an unreliable network.
 
 use serde_json::json;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::{STARTUP, Script, command, typed};
 use crate::recording::{Fate, Reader};

@@ -9,12 +9,13 @@ use std::path::{Path, PathBuf};
 
 use shaketable_reports::columns::wrap;
 use shaketable_reports::{Expects, command};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
-use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::{CaseRecord, Original};
 use crate::scenario::render::{case_body, comment, table};
@@ -206,10 +207,11 @@ mod replays;
 mod tests {
     use std::path::Path;
 
+    use shaketable_sim::base::time::Instant;
+    use shaketable_sim::check::Violation;
     use shaketable_sim::faults::Start;
     use shaketable_sim::plan::Plan;
-    use shaketable_sim::run::{Checkpoint, Coverage, Violation};
-    use shaketable_sim::time::Instant;
+    use shaketable_sim::result::{Checkpoint, Coverage};
 
     use super::*;
     use crate::scale::scaled;
@@ -234,7 +236,7 @@ mod tests {
         });
         Run {
             seed: Seed(17),
-            diagnosis: crate::registry::Diagnosis::default(),
+            diagnosis: shaketable_sim::result::Diagnosis::default(),
             verdict: Verdict::Violation(Violation::new(
                 "invariant",
                 "election-safety",

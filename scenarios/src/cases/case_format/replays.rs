@@ -5,17 +5,17 @@ use std::fmt::Write;
 use std::path::Path;
 
 use shaketable_reports::Side;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::Args;
-use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::script;
-use shaketable_sim::time::Instant;
+use shaketable_sim::plan::{Plan, script};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 use super::render;
 use crate::execution::run_once::Subject;
-use crate::registry::AnyService;
 use crate::scale::scaled;
 use crate::scenario::load::{load, load_unchecked};
 use crate::scenario::render::{render_drawn, render_planned};
@@ -208,7 +208,8 @@ fn what_a_seed_draws_is_written_as_it_is_read_and_its_case_replays_sampled() {
 #[test]
 fn a_probe_gets_the_plan_of_the_run_sampled() {
     let tables = Tables::shipped();
-    let folder = |protocol: &crate::registry::ProtocolType| Path::new(env!("CARGO_MANIFEST_DIR")).join(protocol.name);
+    let folder =
+        |protocol: &shaketable_sim::protocol::ProtocolType| Path::new(env!("CARGO_MANIFEST_DIR")).join(protocol.name);
     let folders: Vec<_> = tables.protocols.iter().map(folder).filter(|folder| folder.is_dir()).collect();
     let Ok((paths, _)) = files::find(&folders, &tables) else { panic!("no scenarios") };
     assert!(paths.len() > 100);

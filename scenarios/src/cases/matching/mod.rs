@@ -18,15 +18,16 @@
 //!   them everything that depended on the kind.
 
 use shaketable_reports::{Faithful, Matches, Share};
+use shaketable_sim::base::id::Endpoint;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::text::and_more;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::{InjectedFault, PlannedFault, Start};
-use shaketable_sim::id::Endpoint;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::{Map, Set};
-use shaketable_sim::text::and_more;
-use shaketable_sim::time::Instant;
+use shaketable_sim::protocol::{AnyService, Line};
+use shaketable_sim::result::Run;
 
-use crate::registry::{AnyService, Line};
 use crate::scenario::case_record::{CaseRecord, Meaning, Traffic, traffic};
 use crate::scenario::{Expected, Scenario};
 

@@ -1,8 +1,9 @@
-use shaketable_sim::history::{Moment, Operation, Outcome};
-use shaketable_sim::id::{ClientId, NodeId, OpId};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Coverage, Violation};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{ClientId, NodeId, OpId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Violation;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::spec::history::{Moment, Operation, Outcome};
 
 use super::*;
 use crate::scenario::case_record::Acted;
@@ -61,7 +62,7 @@ fn run(case: &Scenario, struck: &[(usize, u64)], clients: &[usize]) -> Run<AnySe
     };
     Run {
         seed: Seed(1),
-        diagnosis: crate::registry::Diagnosis::default(),
+        diagnosis: shaketable_sim::result::Diagnosis::default(),
         verdict: Verdict::Pass,
         digest: 7,
         checkpoints: Vec::new(),

@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::{Expects, Judgement, Side};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict, Violation};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 use super::{Case, quoted, recorded};
 use crate::cases::case_format::render_kept;
@@ -16,7 +18,6 @@ use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_anew;
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_all};

@@ -15,9 +15,9 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 use shaketable_reports::{Case, Expects, Faithful, Kept, Regressions, Side, command};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::result::{Diagnosis, Run};
 use shaketable_verdicts::result::CaseReplay;
 
 use super::replay::{Comparison, compare};
@@ -26,7 +26,6 @@ use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Outputs, Runner};
 use crate::output::shell::quoted;
-use crate::registry::Diagnosis;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_own};
 use crate::scenario::tables::Tables;

@@ -14,25 +14,23 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 use shaketable_protocols::{raft, synod};
 use shaketable_reports::{Faithful, Judgement, Replayed};
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, Now, Property};
+use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, VoterSet};
 use shaketable_sim::faults::{FAULTS, FaultType};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{
-    Cluster, Command, Ctx, DiskError, Effect, EffectOf, LeaseReads, Message, Milestone, Node, Observation, Op,
-    Recovered, VoterSet,
-};
+use shaketable_sim::node::{Ctx, DiskError, Effect, EffectOf, Invariants, LeaseReads, Message, Node, Op, Recovered};
 use shaketable_sim::param::Args;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::protocol::ProtocolType;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::spec::history::History;
 
 use super::{read_cases, recorded};
 use crate::Protocol;
 use crate::cases::replay::compare;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner};
-use crate::registry::ProtocolType;
 use crate::scenario::Scenario;
 use crate::scenario::tables::Tables;
 

@@ -1,10 +1,12 @@
 //! `regress refresh`: updates the record of a regression case after a change of the code.
 
 use shaketable_reports::{Case, Expects, Judgement, Side};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::{InjectedFault, PlannedFault, Start};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::time::Instant;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::fix::{Conclusion, can_confirm_fix};
 use shaketable_verdicts::suite::Test;
 
@@ -18,7 +20,6 @@ use crate::execution::failure::has_signature;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_atomic;
-use crate::registry::AnyService;
 use crate::runtime::cause::{Cause, Detail};
 use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;

@@ -4,9 +4,9 @@ use std::num::NonZeroU64;
 use std::path::Path;
 
 use shaketable_reports::command;
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::Value;
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::Span;
 
 use crate::cli::maelstrom::{Concurrency, Distribution, MILLION, MaelstromTest, Nemesis};
 use crate::programs::{MAX_CLIENTS, escape, maelstrom};

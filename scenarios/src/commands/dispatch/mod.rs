@@ -44,7 +44,8 @@ pub(crate) struct Cli {
     #[arg(long, global = true, env = "SHAKETABLE_SNAPSHOT_MEMORY", value_parser = parse_memory)]
     #[arg(value_name = "SIZE", help_heading = "Programs", hide_short_help = true)]
     snapshot_memory: Option<u64>,
-    /// Keep the payloads of programs' packets out of pages, traces and reports [default: if `CI` is set]
+    /// Keep the payloads of programs' packets out of pages, traces and reports [default: if `CI` is
+    /// set]
     #[cfg(feature = "programs")]
     #[arg(long, global = true, env = "SHAKETABLE_NO_PAYLOADS", help_heading = "Programs", hide_short_help = true)]
     #[arg(action = clap::ArgAction::SetTrue, value_parser = clap::builder::FalseyValueParser::new())]

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::{Hunted, Synopsis, hunt_closing_text, new_finding_text, visible};
-use shaketable_sim::protocol::internal::TO_REVIEW;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::result::remark::TO_REVIEW;
 
 use super::Output;
 use super::results::prey;

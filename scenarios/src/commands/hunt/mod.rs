@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use shaketable_reports::{Exit, Style, command, counted};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::function_coverage::FunctionCoverage;
 use super::{fresh, refuse};

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use crate::sweep::shards::Shard;
 use shaketable_reports::{Canary, First, HuntFinding, Hunted, HuntedScenario, Nondeterminism, Notice, Side, command};
-use shaketable_sim::protocol::internal::Remark;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::remark::Remark;
 
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;

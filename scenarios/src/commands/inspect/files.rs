@@ -7,7 +7,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use shaketable_guest::Output;
-use shaketable_sim::id::ClientId;
+use shaketable_sim::base::id::ClientId;
 use shaketable_sim::param::{Args, Value};
 
 use super::{Inspect, cannot_write};

@@ -13,9 +13,9 @@ use std::path::{Path, PathBuf};
 use clap::{ArgGroup, Args};
 use serde_json::Value;
 use shaketable_reports::{Exit, Style};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
 
 use crate::cli::number::number;
 use crate::cli::{Format, Look, Which};

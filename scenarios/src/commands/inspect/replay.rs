@@ -6,9 +6,10 @@ use std::rc::Rc;
 use serde_json::{Value, json};
 use shaketable_guest::{CrashId, Observe, Output, unrestricted};
 use shaketable_reports::{Exit, Side};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Indecision, Run, Verdict};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::{Indecision, Verdict};
+use shaketable_sim::result::Run;
 
 use super::exec::{self, Finished};
 use super::files::Files;

@@ -8,8 +8,8 @@ use std::io::Write;
 
 use serde_json::json;
 use shaketable_reports::Exit;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
 
 use super::files::remove_mounted_files;
 use super::{Inspect, cannot_write, report};

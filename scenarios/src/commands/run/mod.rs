@@ -10,9 +10,9 @@ use std::time::Instant;
 use clap::Args;
 use serde_json::{Value, json};
 use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::function_coverage::FunctionCoverage;
 use super::{elapsed, fresh, refuse, report, warn};

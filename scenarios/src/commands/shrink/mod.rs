@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use shaketable_reports::{Exit, Shrunk, Side, Style, command, counted, headline, shrunk_json, shrunk_text};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Span;
 
 use crate::cases::case_format::{Larger, render, render_smaller};
 use crate::cases::unshrunk;

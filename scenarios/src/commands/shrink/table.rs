@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use shaketable_reports::{Exit, ShrinkRow, ShrinkTable, Side, Sought, Style, shrink_table_json, shrink_table_markdown};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
 
 use super::{Shrink, Wanted, budget, shrink_one};
 use crate::cli::{Format, Look};

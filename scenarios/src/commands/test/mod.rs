@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Command, FromArgMatches};
 use shaketable_containers::compose::SECRET_PREFIX;
 use shaketable_reports::Exit;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::Value;
-use shaketable_sim::time::Span;
 
 use crate::cli::Format;
 use crate::cli::number::{number, number_in};

@@ -2,9 +2,9 @@
 
 use shaketable_reports::recording::{Filter, LaneAt, Name, Place, Recording, Slice, Table};
 use shaketable_reports::traffic::{Selection, Traffic};
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::nearest;
-use shaketable_sim::time::{Instant, Span};
 
 use super::{Trace, Wanted};
 

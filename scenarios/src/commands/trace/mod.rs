@@ -10,7 +10,7 @@ use shaketable_reports::export::{self, Limit};
 use shaketable_reports::recording::{Filter, Place, Recording, Stream};
 use shaketable_reports::traffic::{Selection, requests_json, requests_text};
 use shaketable_reports::{Exit, Length, Side, Style, causal_slice, describe_event, grouped, spacetime, visible};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use crate::cli::number::{number, number_in};
 use crate::cli::{Look, Which};

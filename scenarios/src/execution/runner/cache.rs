@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::{Executed, Outputs};
 use crate::runtime::Runtime;

@@ -1,12 +1,12 @@
 //! Continues a run from one of its events, with other randomness.
 
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::plan::Fork;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Checkpoint, Run};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Checkpoint, Run};
 
 use super::Runner;
 use crate::execution::run_once::Subject;
-use crate::registry::AnyService;
 use crate::runtime::executions::Purpose;
 use crate::runtime::{Cancelled, RunCost};
 

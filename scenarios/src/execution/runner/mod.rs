@@ -11,14 +11,14 @@ use std::cell::RefCell;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_sim::trace::{Sink, TextSink, json};
 
 use super::evidence;
 use super::host_limits;
 use super::run_once::Subject;
-use crate::registry::AnyService;
 use crate::runtime::executions::{Purpose, cost_of};
 use crate::runtime::provenance::Provenance;
 use crate::runtime::{Cancelled, ControlRun, RunControl, RunCost, workers};

@@ -3,11 +3,11 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use shaketable_sim::run::Run;
+use shaketable_sim::protocol::{ProtocolType, Setting};
+use shaketable_sim::result::Run;
 use shaketable_sim::world::Watch;
 
 use super::*;
-use crate::registry::{ProtocolType, Setting};
 use crate::runtime::Runtime;
 use crate::testing::fakes::scenario;
 

@@ -6,8 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use shaketable_sim::protocol::internal::{CrashSite, split_property};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::CrashSite;
+use shaketable_sim::result::properties::split_property;
 use shaketable_sim::world::log_milestone;
 
 use crate::programs::machine::observer::Event;

@@ -1,7 +1,7 @@
 //! Distinguishes unrelated failures with one signature: crashes by their logs, tests by their
 //! messages, and missed recoveries by their services.
 
-use shaketable_sim::protocol::internal::Symptom;
+use shaketable_sim::result::Symptom;
 
 use crate::programs::machine::diagnosis::message;
 use crate::programs::machine::log::excerpt;

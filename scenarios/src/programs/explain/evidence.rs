@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::base::id::{Endpoint, NodeId};
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::InjectedFault;
-use shaketable_sim::history::{Operation, Outcome as Ended};
-use shaketable_sim::id::{Endpoint, NodeId};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::run::Run;
+use shaketable_sim::protocol::{AnyService, Setting};
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::spec::history::{Operation, Outcome as Ended};
 
 use crate::programs::spec::program::{Program, READY};
 use crate::programs::spec::service::NetworkMode;
-use crate::registry::{AnyService, Setting};
 use crate::runtime::Driver;
 use crate::runtime::provenance::targets;
 

@@ -1,9 +1,10 @@
 //! Says which services the default checks cover, and which nothing checks.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::Enforcement;
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{Enforcement, Remark, RemarkClass};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use crate::programs::keys::READY_AFTER_HEAL;
 use crate::programs::machine::traffic::DATA;

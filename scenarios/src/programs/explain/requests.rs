@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::result::Diagnosis;
 
 use crate::programs::machine::suite::Observed;
 use crate::programs::machine::traffic::{EXCHANGE, Effect, RequestLog};
-use crate::registry::Diagnosis;
 use crate::runtime::requests::{RequestReport, RequestSite};
 
 /// Returns all writes of a run by test. Within one, each shape has its turn before any has another.

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use serde_json::Value;
-use shaketable_sim::protocol::internal::NodeNames;
+use shaketable_sim::node::hosted::NodeNames;
 use shaketable_sim::trace::json;
 
 /// The fields of events and effects that contain node ids, and never a program's output.

@@ -1,7 +1,7 @@
 //! The keys of `[program]` that searches write into their runs, and so into saved cases.
 
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::{Args, Param, Shape, Value};
-use shaketable_sim::time::{Instant, Span};
 
 use super::params::{optional, required};
 

@@ -9,8 +9,8 @@ use std::sync::{Mutex, PoisonError};
 
 use shaketable_containers::image::{self, BindSource, Cache, Image};
 use shaketable_guest::container::{Content, Layer, Mount, Source, Volume, checkout_mode};
+use shaketable_sim::base::text::and_more;
 use shaketable_sim::param::Raw;
-use shaketable_sim::text::and_more;
 
 use super::Reader;
 use crate::output::terminal::tell_once;

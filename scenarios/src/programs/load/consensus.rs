@@ -1,7 +1,7 @@
 //! Reads `consensus` and `[program.membership]`.
 
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Raw, Value};
-use shaketable_sim::protocol::Duty;
 
 use super::{Reader, setting};
 use crate::programs::keys::consensus::{CONSENSUS, MEMBERSHIP};

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, parse_table, suggest};
 use shaketable_sim::plan::{CLOCK, ClockPlan, DISK, NETWORK, Plan};
-use shaketable_sim::time::Span;
 
 use super::test_commands::configures_clients;
 use super::test_commands::templates::kind_of;

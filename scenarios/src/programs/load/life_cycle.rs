@@ -3,8 +3,8 @@
 use std::path::{Component, Path};
 
 use shaketable_guest::PRIVATE;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Raw, RawKind, Value};
-use shaketable_sim::time::Span;
 
 use super::{Reader, entries, is_built_in_milestone, setting, text};
 use crate::programs::keys::{SYNC_STARTUP, is_list};

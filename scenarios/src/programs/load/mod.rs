@@ -20,11 +20,11 @@ use std::path::{Component, Path, PathBuf};
 
 use regex_lite::Regex;
 use shaketable_guest::Limits;
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::facts::CrashPoint;
+use shaketable_sim::node::groups::Duty;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, ParamError, Raw, RawKind, Value, parse_table, suggest};
-use shaketable_sim::protocol::Duty;
-use shaketable_sim::protocol::internal::CrashPoint;
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 
 use super::keys::search::CLOCK_READINGS;
 use super::keys::{EXPENDABLE, LIMITS, MAELSTROM, is_list};

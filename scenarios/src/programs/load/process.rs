@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use shaketable_guest::container::{ProcessOptions, RESOURCES};
 use shaketable_guest::signal_number;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, Value, suggest};
-use shaketable_sim::time::Span;
 
 use super::{Reader, text};
 use crate::programs::keys::START_DATE;

@@ -2,7 +2,7 @@
 
 use regex_lite::Regex;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
-use shaketable_sim::protocol::internal::{PropertyKind, split_property};
+use shaketable_sim::result::properties::{PropertyKind, split_property};
 
 use super::{Reader, entries, text};
 use crate::programs::keys::search::{RESEED, parse_reseed};

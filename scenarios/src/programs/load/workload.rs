@@ -1,8 +1,8 @@
 //! Keeps faults away from the workload, unless the scenario asks for them.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::node::groups::{FAULT_CLASSES, GroupRules, ends_processes};
 use shaketable_sim::param::{Args, Raw, Value};
-use shaketable_sim::protocol::groups::{FAULT_CLASSES, GroupRules, ends_processes};
 
 use super::properties::items;
 use super::{Reader, text};

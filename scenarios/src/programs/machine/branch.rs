@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use shaketable_guest::{Attached, ExitStatus, Output, Packet, Probe, WindowSize};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::diagnosis::End;
 use super::host::Host;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 use shaketable_guest::Job;
 use shaketable_reports::{Judged, Style, checked_in_full};
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::linearizable::Budget;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
+use shaketable_sim::result::properties::{PropertyEvent, PropertyKind, PropertyState};
 
 use super::io::Action;
 use crate::programs::spec::model_check::ModelCheck;

@@ -6,13 +6,13 @@ use std::rc::{Rc, Weak};
 use std::sync::{Mutex, PoisonError};
 
 use shaketable_guest::{Error, Machine};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Ppm};
+use shaketable_sim::faults::hosted::Preemption;
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{
-    DiskCounts, Outages, PowerLoss, Preemption, Remark, RunEnd, Storage, Unfinished,
-};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::time::{Instant, Ppm};
+use shaketable_sim::node::hosted::{DiskCounts, Outages, PowerLoss, RunEnd, Storage, Unfinished};
+use shaketable_sim::result::remark::Remark;
 
 use super::config::Config;
 use super::faults::Faults;

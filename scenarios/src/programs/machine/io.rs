@@ -5,11 +5,14 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 use shaketable_guest::{FailedCall, Packet};
 use shaketable_reports::traffic::dotted;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Message, Milestone};
-use shaketable_sim::protocol::internal::{ProgramEvent, PropertyEvent, Symptom};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::Milestone;
+use shaketable_sim::node::Message;
+use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::result::Symptom;
+use shaketable_sim::result::properties::PropertyEvent;
 
 /// A message between two machines.
 #[derive(Clone, Debug, Hash)]

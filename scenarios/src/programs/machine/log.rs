@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use regex_lite::Regex;
-use shaketable_sim::node::{Observation, Role};
-use shaketable_sim::protocol::internal::Symptom;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::facts::{Observation, Role};
+use shaketable_sim::result::Symptom;
 
 use super::properties::RUST_PANIC;
 use crate::programs::spec::text::{printable, without_colours};

@@ -3,9 +3,10 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{RunEnd, Symptom, Unfinished};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::{RunEnd, Unfinished};
+use shaketable_sim::result::Symptom;
 
 use super::config::Config;
 use crate::programs::keys::READY_AFTER_HEAL;

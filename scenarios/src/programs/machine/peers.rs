@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_guest::Packet;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::Outages;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::node::hosted::Outages;
 
 use super::traffic::Series;
 

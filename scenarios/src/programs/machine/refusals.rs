@@ -5,8 +5,8 @@
 
 use std::cell::RefCell;
 
-use shaketable_sim::protocol::internal::{Abort, Diagnosis};
-use shaketable_sim::run::{Indecision, Verdict};
+use shaketable_sim::check::{Abort, Indecision, Verdict};
+use shaketable_sim::result::Diagnosis;
 
 use crate::programs::spec::text::printable;
 

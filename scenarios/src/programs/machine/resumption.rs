@@ -3,9 +3,11 @@
 //! `guest::dependencies` waits until a polling client receives anything. This check compares the
 //! responses with those of the run without faults, for each kind of request.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass, RunEnd, Symptom, Unfinished};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::{RunEnd, Unfinished};
+use shaketable_sim::result::Symptom;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::config::Config;
 use super::peers::{Peers, Phase};

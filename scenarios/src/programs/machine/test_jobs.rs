@@ -6,10 +6,13 @@ use std::path::Path;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shaketable_guest::{Error, ExitStatus, Job, Output};
-use shaketable_sim::id::{ClientId, NodeId, RequestId};
-use shaketable_sim::protocol::internal::{ProgramEvent, PropertyState, Remark, RemarkClass, Symptom};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::{ClientId, NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::result::Symptom;
+use shaketable_sim::result::properties::PropertyState;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::config::Config;
 use super::host::Host;

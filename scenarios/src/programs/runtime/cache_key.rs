@@ -1,10 +1,10 @@
 //! Describes an execution by its content, so that a scenario and its reloaded case share results.
 
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::search::REVIEW;
 use crate::programs::machine::inputs::images;

@@ -12,13 +12,16 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use shaketable_guest::cancellation;
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{PropertyState, Remark};
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::run::{Checkpoint, Run, Verdict};
-use shaketable_sim::time::Span;
+use shaketable_sim::protocol::{AnyService, ProtocolType, Setting};
+use shaketable_sim::result::properties::PropertyState;
+use shaketable_sim::result::remark::Remark;
+use shaketable_sim::result::{Checkpoint, Run};
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 use shaketable_verdicts::suite::Test;
@@ -35,7 +38,6 @@ use super::spec::test_commands::selection;
 use super::startup::boot::{Booted, boot};
 use super::startup::rehearsal::{Problem, rehearse};
 use super::workload::{maelstrom, test_commands};
-use crate::registry::{AnyService, ProtocolType, Setting};
 use crate::runtime::cause::{Cause, NeededFault};
 use crate::runtime::executions::Purpose;
 use crate::runtime::identity::SystemIdentity;
@@ -266,7 +268,7 @@ impl Runtime for Supervised {
 
     fn can_continue_past(&self, signature: &str) -> bool {
         self.program.supports_harness()
-            && match shaketable_sim::protocol::internal::split_property(signature) {
+            && match shaketable_sim::result::properties::split_property(signature) {
                 Some(("assertion" | "log", _)) => true,
                 // A failed set-up makes the rest meaningless, and little follows a final check.
                 Some(("command", name)) => self.program.tests.as_ref().is_some_and(|tests| tests.is_workload(name)),

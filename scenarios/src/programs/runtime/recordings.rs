@@ -7,6 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
 use shaketable_sim::param::Value;
+use shaketable_sim::protocol::{ProtocolType, Setting};
+use shaketable_sim::result::Diagnosis;
 
 use super::{Supervised, cache_key};
 use crate::guard;
@@ -14,7 +16,6 @@ use crate::programs::keys::search::RACE_CONTROL;
 use crate::programs::machine::inputs::Tracker;
 use crate::programs::machine::races::{Recording, Script};
 use crate::programs::machine::suite::Observed;
-use crate::registry::{Diagnosis, ProtocolType, Setting};
 use crate::runtime::executions::{Purpose, cost_of};
 use crate::runtime::races::RaceTrial;
 use crate::runtime::{Runtime, workers};

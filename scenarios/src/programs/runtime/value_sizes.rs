@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::{panic, thread};
 
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use crate::guard;
 use crate::programs::keys::operations::{set_value_size, value_size};

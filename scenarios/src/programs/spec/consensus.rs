@@ -1,9 +1,9 @@
 //! Programs that form a consensus group: the checks of their logs, and their membership changes.
 
 use regex_lite::Regex;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::Duty;
-use shaketable_sim::protocol::internal::{ConsensusChecks, Enforcement};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::facts::{ConsensusChecks, Enforcement};
+use shaketable_sim::node::groups::Duty;
 
 use super::program::Program;
 

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 
 use super::probe_target::Target;
 

@@ -8,11 +8,11 @@ use regex_lite::Regex;
 use shaketable_containers::image::Image;
 use shaketable_guest::container::{Layer, PathFilter};
 use shaketable_guest::{DATA, Limits};
-use shaketable_sim::id::{ClientId, NodeId};
-use shaketable_sim::node::Milestone;
+use shaketable_sim::base::id::{ClientId, NodeId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::Milestone;
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::protocol::Duty;
-use shaketable_sim::time::Span;
 
 use super::container::Container;
 use super::discovery::Discovery;

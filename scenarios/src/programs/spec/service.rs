@@ -4,8 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use shaketable_containers::compose::PortMapping;
 use shaketable_guest::container::ProcessOptions;
-use shaketable_sim::protocol::groups::GroupRules;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::node::groups::GroupRules;
 
 use super::subnets::Pool;
 use super::template::CommandLine;

@@ -1,6 +1,6 @@
 //! Makes the text of programs and scenarios safe to print.
 
-use shaketable_sim::text::first_bytes;
+use shaketable_sim::base::text::first_bytes;
 
 /// Longer lines are cut.
 const LONGEST_LINE: usize = 1000;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
 
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::Span;
 
 use super::program::{Group, Program};
 use super::service::{NetworkMode, Networking, Service};

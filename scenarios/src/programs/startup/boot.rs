@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use shaketable_guest::{Error, FailedCall, FailureCause, Observe};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::time::Span;
 
 use super::Startup;
 use crate::programs::machine::config::Config;

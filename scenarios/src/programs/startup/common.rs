@@ -4,8 +4,8 @@
 //! then. But the discovery sends HTTP requests to every port, and a run only to those that have
 //! responded. Both therefore probe with TCP alone until the services are up.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 
 use super::Startup;
 use crate::programs::machine::config::Config;

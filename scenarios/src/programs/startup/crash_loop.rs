@@ -1,6 +1,6 @@
 //! Recognizes a service that fails in the same way at each start, without waiting for anything.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::{Member, Startup};
 use crate::programs::spec::service::Condition;

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use shaketable_guest::{Error, Observe};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{PropertyEvent, split_property};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::properties::{PropertyEvent, split_property};
 
 use super::Startup;
 use super::common::Probing;

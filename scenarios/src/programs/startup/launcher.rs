@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shaketable_guest::{Error, Tracking};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::ProgramEvent;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::Startup;
 use crate::programs::machine::config::Config;

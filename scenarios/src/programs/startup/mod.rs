@@ -20,10 +20,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shaketable_guest::{Error, Packet};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{CrashPoint, ProgramEvent};
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::CrashPoint;
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::machine::config::Config;
 use super::machine::guest::{Checking, Cluster, Guest};

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 use shaketable_guest::Error;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Span;
 
 use super::{Startup, io};
 use crate::programs::machine::io::Action;

@@ -2,7 +2,7 @@
 
 use shaketable_guest::Error;
 use shaketable_guest::container::{Source, Volume};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::{INIT, Member, Startup, io};
 use crate::programs::machine::config::Config;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use shaketable_guest::Error;
-use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::id::{ClientId, NodeId, OpId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
 
 use super::Startup;
 use crate::programs::machine::config::Config;

@@ -1,8 +1,8 @@
 //! Runs the set-up command of the tests. It is a part of the start-up that seeds share.
 
 use shaketable_guest::Error;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 
 use super::{LIMIT, Report, Startup, io};
 use crate::programs::machine::io::Action;

@@ -1,10 +1,10 @@
 //! Gives a group of seeds the same start-up, so that their runs can branch from one snapshot.
 
 use shaketable_guest::Error;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::initial_clock;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::initial_clock;
 
 use super::{Member, Startup};
 use crate::programs::machine::config::Config;

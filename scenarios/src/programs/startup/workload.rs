@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use shaketable_guest::Error;
 use shaketable_guest::container::{Mount, Source};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 
 use super::Startup;
 use crate::programs::spec::discovery::Discovery;

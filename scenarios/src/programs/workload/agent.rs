@@ -2,8 +2,8 @@
 //! of the service: operations and results cross it as JSON.
 
 use serde_json::Value;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::internal::Control;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::faults::hosted::Control;
 
 use crate::programs::machine::guest::Guest;
 use crate::programs::machine::io::{Io, Wire};

@@ -3,25 +3,24 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
+use shaketable_sim::base::id::{NodeId, OpId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::check::leaders::ELECTION_SAFETY;
-use shaketable_sim::history::History;
-use shaketable_sim::id::{NodeId, OpId};
-use shaketable_sim::node::Milestone;
+use shaketable_sim::facts::{CrashPoint, Enforcement, Milestone};
+use shaketable_sim::node::hosted::{Hosting, Membership, NeededFor, NodeNames, Requirement};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::EVENTUAL;
-use shaketable_sim::protocol::internal::{
-    CrashPoint, Enforcement, HostedWorkload, Hosting, Membership, NeededFor, NodeNames, Requirement,
-};
+use shaketable_sim::plan::swarm::FaultModel;
+use shaketable_sim::plan::workload::hosted::HostedWorkload;
+use shaketable_sim::plan::workload::{NextRequest, Workload};
 use shaketable_sim::protocol::{Protocol, ProtocolType, Service, Setting};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::Span;
-use shaketable_sim::workload::{NextRequest, Workload};
+use shaketable_sim::spec::history::History;
 
 use super::network;
 use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL, VALID_RESULTS};

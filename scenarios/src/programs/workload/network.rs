@@ -1,9 +1,9 @@
 //! The agents of programs that use sockets: servers, and clients that speak JSON lines.
 
 use serde_json::Value;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::internal::Control;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::faults::hosted::Control;
 
 use super::agent::{Agent, Request};
 use super::test_commands;

@@ -4,15 +4,17 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use serde_json::Value;
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, Milestone, Node, Observation, Recovered};
-use shaketable_sim::protocol::internal::{
-    Abort, Control, FaultHandler, ProgramEvent, PropertyEvent, PropertyState, Storage,
-};
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Abort;
+use shaketable_sim::check::invariant::{InvariantViolation, Property};
+use shaketable_sim::facts::{Milestone, Observation};
+use shaketable_sim::faults::hosted::Control;
+use shaketable_sim::node::hosted::{FaultHandler, ProgramEvent, Storage};
+use shaketable_sim::node::{Ctx, Invariants, Node, Recovered};
+use shaketable_sim::result::properties::{PropertyEvent, PropertyState};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::History;
 
 use super::agent::{Agent, Request};
 use crate::programs::keys;

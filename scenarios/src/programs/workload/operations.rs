@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload};
-use shaketable_sim::run::Verdict;
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::plan::workload::hosted::{FinalRead, HostedWorkload};
 use shaketable_sim::spec::any::{Any, Op, Ret};
+use shaketable_sim::spec::history::{History, Outcome};
 use shaketable_sim::spec::{Spec, consensus, counter, kv, list, lists, queue, register};
-use shaketable_sim::time::Instant;
 
 use super::node::{Codec, Response};
 
@@ -178,7 +178,7 @@ impl HostedWorkload<Any> for ReadEveryKey {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::workload::WORKLOADS;
+    use shaketable_sim::plan::workload::WORKLOADS;
 
     use super::*;
 

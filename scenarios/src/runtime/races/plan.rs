@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::{ANY_TABLE, Hold, Nth, Pair, RaceTrial, Statement, Writer};
 

@@ -1,15 +1,13 @@
 //! Samples the clients of a generated run, and their workload.
 
+use shaketable_sim::base::rng::{Delay, Stream};
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::{Args, Shape, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::Mode;
-use shaketable_sim::protocol::internal::shipped_workloads;
-use shaketable_sim::rng::{Delay, Stream};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::protocol::{Mode, WorkloadType, shipped_workloads};
 
 use super::sample::{log_uniform, multiple, percent, weighted};
 use super::setup::{choose, value};
-use crate::registry::WorkloadType;
 use crate::scenario::Scenario;
 
 /// Attempts to sample parameters of one workload that the protocol accepts.

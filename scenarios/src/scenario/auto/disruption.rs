@@ -1,11 +1,11 @@
 //! The faults that generated runs apply to a node, within the protocol's fault model.
 
+use shaketable_sim::base::rng::{Delay, Stream};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::faults::protocols::PROTOCOL_FAULTS;
 use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::PROTOCOL_FAULTS;
-use shaketable_sim::rng::{Delay, Stream};
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::Span;
+use shaketable_sim::plan::swarm::FaultModel;
 
 use super::sample::{log_uniform, multiple, percent, scale, weighted};
 
@@ -40,7 +40,7 @@ pub(super) fn fault(kind: &str, params: &[(&'static str, &str)]) -> PlannedFault
     let is_custom = |(name, text): &(&str, &str)| {
         ["node", "from", "to"].contains(name)
             && !text.starts_with('[')
-            && text.parse::<shaketable_sim::faults::target::Target>().is_err()
+            && text.parse::<shaketable_sim::param::target::Target>().is_err()
     };
     let kind = FAULTS.iter().chain(&PROTOCOL_FAULTS).find(|known| known.name == kind).expect("a fault type");
     let plain: Vec<(&str, &str)> =
@@ -261,7 +261,7 @@ impl Disruptions<'_> {
 /// Returns the target for all other nodes, or for random ones if the target cannot be negated.
 fn others(node: &str) -> String {
     let negated = format!("not({node})");
-    let is_valid = negated.parse::<shaketable_sim::faults::target::Target>().is_ok();
+    let is_valid = negated.parse::<shaketable_sim::param::target::Target>().is_ok();
     if is_valid { negated } else { "some".to_owned() }
 }
 

@@ -3,13 +3,13 @@
 //! Most failures need two or three of these classes at once. Each mechanism is selected separately,
 //! which makes such a combination far more likely than sampling from all fault types would.
 
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::facts::Role;
 use shaketable_sim::faults::trigger::{State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::node::Role;
 use shaketable_sim::param::Value;
 use shaketable_sim::protocol::ExtraFault;
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::Span;
 
 use super::disruption::fault;
 use super::sample::{log_uniform, multiple, percent, scale, weighted};

@@ -1,8 +1,7 @@
 //! Checks a protocol's conditional guarantees in the runs that meet their conditions.
 
-use shaketable_sim::protocol::Guarantee;
-use shaketable_sim::protocol::internal::{Conditional, Restricted};
-use shaketable_sim::rng::Stream;
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::protocol::{Conditional, Guarantee, Restricted};
 
 use super::sample::percent;
 use crate::scenario::Scenario;

@@ -24,15 +24,15 @@ mod setup;
 
 use std::sync::{Arc, OnceLock};
 
+use shaketable_sim::base::rng::{Delay, Seed, Stream};
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{DefaultValue, Literal, Param, Raw, Shape, Value};
+use shaketable_sim::plan::swarm::{FaultModel, Swarm, Which, aimed};
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::{ExtraFault, Mode};
-use shaketable_sim::rng::{Delay, Seed, Stream};
-use shaketable_sim::run::Coverage;
-use shaketable_sim::swarm::{FaultModel, Swarm, Which, aimed};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::result::Coverage;
 
 use super::{Scenario, Strategy};
 use schedule::Schedule;

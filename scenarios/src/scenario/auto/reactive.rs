@@ -3,12 +3,12 @@
 //! All of them are ordinary faults with triggers. So they pass the protocol's fault model like any
 //! other, and a case records what they did.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::Role;
 use shaketable_sim::faults::trigger::{DEPOSED_LEADER, Occasion, Phase, SURPRISE, State, Trigger, UNSYNCED};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::Role;
 use shaketable_sim::param::Value;
-use shaketable_sim::time::{Instant, Span};
 
 use super::disruption::fault;
 use super::sample::{log_uniform, multiple, percent, scale, weighted};

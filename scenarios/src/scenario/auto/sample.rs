@@ -1,7 +1,7 @@
 //! Integer distributions for generated runs.
 
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Span;
 
 pub(super) fn percent(rng: &mut Stream, percent: u64) -> bool {
     rng.below(100) < percent

@@ -1,13 +1,13 @@
 //! Decides when the faults of a generated run are injected.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::Role;
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::Role;
+use shaketable_sim::plan::swarm::FaultModel;
 use shaketable_sim::protocol::{ExtraFault, Mode};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::{Instant, Span};
 
 use super::Selection;
 use super::disruption::{Disruptions, fault, loses_disk};

@@ -1,8 +1,8 @@
 //! Mechanisms whose faults must reach particular nodes in a particular order.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::Span;
 
 use super::disruption::fault;
 use super::sample::{multiple, scale};

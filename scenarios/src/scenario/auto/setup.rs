@@ -3,12 +3,12 @@
 //! A run without a heal checks only safety, which must hold under any timing, so it samples wide
 //! ranges. A run with a heal also checks liveness, and stays close to the defaults.
 
+use shaketable_sim::base::rng::{Delay, Seed, Stream};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::param::{Args, DefaultValue, Param, Shape, Value};
+use shaketable_sim::plan::swarm::{Swarm, TunableParam, Which};
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::Mode;
-use shaketable_sim::rng::{Delay, Seed, Stream};
-use shaketable_sim::swarm::{Swarm, TunableParam, Which};
-use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::sample::{log_uniform, multiple, percent, scale, weighted};
 use super::{Selection, clients};

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::Value;
 use shaketable_sim::protocol::{ExtraFault, Guarantee};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Ppm;
 
 use super::{FAULTS, SETUP, UNUSED, WITHOUT, mechanisms};
 use crate::execution::run_once::Subject;

@@ -2,18 +2,19 @@
 
 use shaketable_histories::models::{self, Model};
 use shaketable_reports::command;
+use shaketable_sim::check::CHECKS;
 use shaketable_sim::check::leaders::ELECTION_SAFETY;
 use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
-use shaketable_sim::faults::{FaultType, SCHEDULE, target};
-use shaketable_sim::param::{Param, Shape};
+use shaketable_sim::faults::{FaultType, SCHEDULE};
+use shaketable_sim::param::{Param, Shape, target};
 use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::plan::guarantee::LEVELS;
-use shaketable_sim::run::Coverage;
+use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::result::Coverage;
 
 use super::texts;
 use crate::programs;
 use crate::programs::keys::{self, PROGRAM, WorkloadEntry, operations};
-use crate::registry::{CHECKS, ProtocolType};
 use crate::scenario::tables::{SECTIONS, TOP, Tables};
 
 /// One meaning of one or more names.

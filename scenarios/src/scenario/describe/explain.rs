@@ -1,12 +1,12 @@
 //! `explain NAME`: everything that a name means in a scenario file.
 
 use shaketable_reports::command;
+use shaketable_sim::check::CHECKS;
 use shaketable_sim::param::{DefaultValue, Param, Shape, nearest};
-use shaketable_sim::protocol::internal::split_property;
+use shaketable_sim::result::properties::split_property;
 
 use super::catalog::{Block, Meaning, Summary, meanings};
 use super::layout::{Page, column, unbroken};
-use crate::registry::CHECKS;
 use crate::scenario::tables::Tables;
 
 /// Returns what a name means in a scenario file: a protocol, a planted bug, a kind of fault, a

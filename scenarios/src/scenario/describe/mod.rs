@@ -2,10 +2,10 @@
 
 use serde_json::{Map, Value as Json, json};
 use shaketable_histories::models::{self, Model};
+use shaketable_sim::check::CHECKS;
 use shaketable_sim::plan::guarantee::LEVELS;
 
 use crate::programs::keys::PROGRAM;
-use crate::registry::CHECKS;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
 use layout::{Page, column};

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use shaketable_reports::{also_in_lines, counted};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::text::first_chars;
 use shaketable_sim::param::ParamError;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::text::first_chars;
 
 /// All mistakes in one scenario file, in the order of the file.
 #[derive(Debug)]

@@ -3,18 +3,19 @@
 
 use std::ops::Range;
 
+use shaketable_sim::check::CHECKS;
 use shaketable_sim::param::{Args, Param, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::expect::{BOUNDS, SHARE};
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 use shaketable_sim::plan::sequence::SEQUENCE;
-use shaketable_sim::protocol::internal::{PROPERTY_CHECKS, split_property};
+use shaketable_sim::protocol::{ProtocolType, WorkloadType};
+use shaketable_sim::result::properties::{PROPERTY_CHECKS, split_property};
 use shaketable_verdicts::fix::{Doubt, FailureRate};
 
 use super::sections::Sections;
 use super::span;
 use super::{Parser, parse_seeds};
-use crate::registry::{CHECKS, ProtocolType, WorkloadType};
 use crate::runtime::Driver;
 use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 use crate::scenario::case_record::Original;

@@ -1,13 +1,15 @@
 //! Reads `[[fault]]`: each item has one key, the kind of fault, whose table gives its targets and
 //! when it is injected.
 
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
+use shaketable_sim::faults::protocols::is_protocol_fault;
 use shaketable_sim::faults::trigger::{DEPOSED_LEADER, SURPRISE, Trigger, UNSYNCED, WHEN};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault, SCHEDULE, Start};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, Value, nearest, suggest};
-use shaketable_sim::protocol::internal::{CrashSite, HOSTED_FAULTS, is_protocol_fault};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::result::CrashSite;
 
 use super::sections::Sections;
 use super::{Parser, span};

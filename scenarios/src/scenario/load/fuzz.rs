@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use shaketable_reports::Expects;
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::param::{Args, Value, parse_table};
 use shaketable_sim::plan::ClientPlan;
-use shaketable_sim::rng::Seed;
 
 use super::diagnostics::MOST_SHOWN;
 use super::robust::SHAPES;

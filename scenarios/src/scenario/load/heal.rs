@@ -1,8 +1,8 @@
 //! The defaults of `[heal]`.
 
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::{Raw, RawKind, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::{Instant, Span};
 
 use super::safeguards::set_default;
 use super::sections::Sections;

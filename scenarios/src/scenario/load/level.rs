@@ -2,16 +2,16 @@
 
 use shaketable_histories::export::model_of;
 use shaketable_histories::{final_reads, models, simulated};
-use shaketable_sim::id::ClientId;
+use shaketable_sim::base::id::ClientId;
 use shaketable_sim::param::{Args, ParamError, Raw, RawKind, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, ISOLATION_LEVELS};
+use shaketable_sim::protocol::{AnyService, Op, ProtocolType, WorkloadType};
 use shaketable_sim::spec::Spec;
 
 use super::Parser;
 use super::sections::Sections;
 use crate::debug::panics;
-use crate::registry::{AnyService, Op, ProtocolType, WorkloadType};
 
 const LINEARIZABLE: &str = "linearizable";
 

@@ -1,12 +1,12 @@
 //! Defaults for `nodes` and `duration`, which depend on the rest of the file.
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, parse_table};
 use shaketable_sim::plan::{CLIENTS, ClientPlan, Plan};
-use shaketable_sim::time::Span;
+use shaketable_sim::protocol::{ProtocolType, WorkloadType};
 
 use super::sections::Sections;
 use super::{Parser, span};
-use crate::registry::{ProtocolType, WorkloadType};
 use crate::scenario::auto::smallest_cluster;
 
 const DURATION: Span = Span::secs(10);

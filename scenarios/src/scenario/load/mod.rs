@@ -8,9 +8,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Param, ParamError, Raw, Value, parse_table_naming};
-use shaketable_sim::swarm::Which;
-use shaketable_sim::time::Span;
+use shaketable_sim::plan::swarm::Which;
 
 use super::auto::Freedom;
 use super::origin::Source;

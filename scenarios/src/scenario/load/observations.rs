@@ -1,16 +1,17 @@
 //! Reads the keys that only observe a run: `sequence` and `bounds` in `[expect]`, and `columns`.
 
 use shaketable_reports::Column;
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::bound::Bound;
 use shaketable_sim::plan::expect::FIGURE_BOUNDS;
+use shaketable_sim::plan::figure::{Figure, Invalid};
 use shaketable_sim::plan::sequence::{ITEM, SEQUENCE, read_return, single_node};
-use shaketable_sim::protocol::internal::{Bound, Figure, Invalid};
+use shaketable_sim::protocol::ProtocolType;
 
 use super::Parser;
 use super::sections::Sections;
-use crate::registry::ProtocolType;
 use crate::scenario::Scenario;
 
 /// The most items of each of these lists.

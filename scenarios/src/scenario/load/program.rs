@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::FaultType;
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, suggest};
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
-use shaketable_sim::time::Span;
+use shaketable_sim::protocol::ProtocolType;
 
 use super::{Parser, span};
 use crate::programs::keys::{MAELSTROM, PROGRAM, PROGRAM_CLIENTS};
-use crate::registry::ProtocolType;
 use crate::scenario::tables::Tables;
 
 /// Returns whether a scenario runs programs. A custom protocol may have the same name.

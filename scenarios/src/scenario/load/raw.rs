@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
-use shaketable_sim::sort::CompactSort;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 

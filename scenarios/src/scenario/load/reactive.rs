@@ -1,10 +1,10 @@
 //! Checks the faults and triggers that need the messages or the clients of a protocol.
 
 use shaketable_sim::faults::FaultType;
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::faults::protocols::is_protocol_fault;
 use shaketable_sim::faults::trigger::UNSYNCED;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
-use shaketable_sim::protocol::internal::is_protocol_fault;
 
 use super::Parser;
 

@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::rng::{Delay, Seed, Stream};
+use shaketable_sim::base::time::{Ppm, Span};
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{DefaultValue, Literal, Param, Shape, Value, parse_table};
-use shaketable_sim::rng::{Delay, Seed, Stream};
-use shaketable_sim::time::{Ppm, Span};
 
 use super::{GOOD, load, raw};
 use crate::scale::scaled;

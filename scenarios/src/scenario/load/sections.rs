@@ -5,10 +5,10 @@ use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value,
 use shaketable_sim::plan::{
     CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, Limits, NetworkPlan, Plan, client_keys,
 };
+use shaketable_sim::protocol::{Bug, Line, ProtocolType, WorkloadType};
 
 use super::Parser;
 use crate::programs::keys::PROGRAM;
-use crate::registry::{Bug, Line, ProtocolType, WorkloadType};
 use crate::scenario::tables::{SECTIONS, TOP, milestones, section};
 
 /// The values of all tables. Values that could not be read are missing.

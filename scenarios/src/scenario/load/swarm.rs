@@ -1,9 +1,9 @@
 //! Reads `[swarm]`: what each seed draws.
 
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
-use shaketable_sim::swarm::{Swarm, Which};
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
+use shaketable_sim::plan::swarm::{Swarm, Which};
+use shaketable_sim::protocol::ProtocolType;
 
-use crate::registry::ProtocolType;
 use crate::scenario::auto::{PROGRAM_MECHANISMS, UNUSED, mechanisms};
 
 use super::Parser;

@@ -1,13 +1,12 @@
 //! Validates values against each other: mistakes in values that are each valid by themselves.
 
-use shaketable_sim::faults::target::Target;
-use shaketable_sim::id::Endpoint;
+use shaketable_sim::base::id::Endpoint;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Param, ParamError, Raw, RawKind, Shape, Value, suggest};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::CONVERGENCE;
-use shaketable_sim::time::{Instant, Span};
-
-use crate::registry::{Line, ProtocolType, WorkloadType};
+use shaketable_sim::protocol::{Line, ProtocolType, WorkloadType};
 
 use super::sections::Sections;
 use super::{Parser, span};

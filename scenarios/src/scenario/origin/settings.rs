@@ -4,10 +4,10 @@
 //! a [`Fingerprint`]. A value that differs from the base was chosen by a search, by shrinking or by
 //! hand, and stays. Every other value is replaced by the present one.
 
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::param::{Entry, Raw, RawKind, Value};
 use shaketable_sim::plan::expect::BOUNDS;
-use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::PROGRAM;
 use crate::scenario::case_record::read_digest;

@@ -4,12 +4,12 @@ mod sections;
 
 use std::fmt::Write;
 
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::faults::{InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::protocol::Bug;
 
-use crate::registry::Bug;
 use crate::runtime::Driver;
 use crate::scenario::{Scenario, Strategy};
 use sections::{heal_times, host_limit_args, sections, since_start};

@@ -1,8 +1,8 @@
 //! Writes a plan as the sections of a scenario file.
 
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{Heal, LIMITS};
-use shaketable_sim::time::{Instant, Span};
 
 use crate::guard::HostLimits;
 use crate::scenario::Scenario;

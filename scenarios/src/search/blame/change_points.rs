@@ -1,7 +1,7 @@
 //! Finds where the probability of a failure changes, and which event to measure next.
 
 use shaketable_reports::{Onset, Point, Turn};
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
 
 use super::{Curve, NOISE};
 

@@ -12,9 +12,9 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 
 use shaketable_reports::Point;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::check::Verdict;
 
 use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;

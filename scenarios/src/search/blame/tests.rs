@@ -4,11 +4,12 @@ use std::sync::atomic::AtomicBool;
 
 use serde::Serialize;
 use shaketable_reports::{Onset, Side, Turn};
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::node::{Ctx, Message, Node, Observation, Op, Recovered};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, Property};
+use shaketable_sim::facts::Observation;
+use shaketable_sim::node::{Ctx, Invariants, Message, Node, Op, Recovered};
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::*;
 use crate::Protocol;

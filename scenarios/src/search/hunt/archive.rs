@@ -20,11 +20,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::Sighting;
-use shaketable_sim::rng::Stream;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::result::Sighting;
 
 use crate::scenario::auto::BranchPoint;
 
@@ -201,7 +201,7 @@ impl Archive {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
 
     use super::*;
 

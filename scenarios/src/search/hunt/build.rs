@@ -1,7 +1,7 @@
 //! Tells builds apart: by their executables, and their hosts by one run of each protocol.
 
-use shaketable_sim::rng::Seed;
-use shaketable_sim::sorted::Set;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sorted::Set;
 
 use super::calm_run::calm_run;
 use crate::scenario::Scenario;

@@ -4,11 +4,11 @@
 use std::borrow::Cow;
 
 use shaketable_reports::{Notice, counted};
-use shaketable_sim::history;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::{Abort, Verdict};
+use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::spec::history;
 
 use super::Event;
 use super::Hunt;
@@ -22,7 +22,6 @@ use super::sites::SitePass;
 use super::sources::{Repeat, list_seed};
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
-use crate::registry::Abort;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::requests::RequestReport;

@@ -10,14 +10,14 @@
 //! - If a hunt was too short for every bug to have a turn, the remaining ones run after its budget
 //!   is spent.
 
-use shaketable_sim::run::Verdict;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::Bug;
 
 use super::Hunt;
 use super::prepared::{PreparedRun, with_bug};
 use super::state::{Canary, DueRun, takes_canaries};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
-use crate::registry::Bug;
 use crate::scenario::Scenario;
 use crate::sweep::confirmation::Start;
 

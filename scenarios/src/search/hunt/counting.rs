@@ -1,7 +1,8 @@
 //! Takes the result of a run: checks it, saves its failure, and counts it.
 
 use shaketable_reports::{Excess, Notice};
-use shaketable_sim::run::{Indecision, Verdict};
+use shaketable_sim::check::{Indecision, Verdict};
+use shaketable_sim::result::Diagnosis;
 
 use super::known_failures::has_violated;
 use super::prepared::{Finished, PreparedRun};
@@ -10,7 +11,6 @@ use super::state::Nondeterminism;
 use super::{Hunt, scheduling};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
-use crate::registry::Diagnosis;
 use crate::runtime::Cancelled;
 use crate::scenario::Scenario;
 use crate::sweep::case_store::Cases;

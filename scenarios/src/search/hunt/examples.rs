@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 use super::origin::RunOrigin;
 use super::prepared::PreparedRun;
 use super::state::DueRun;
 use super::{Hunt, Lane};
-use crate::registry::AnyService;
 use crate::scenario::Scenario;
 
 /// The examples that no seed reproduces, by index.

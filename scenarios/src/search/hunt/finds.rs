@@ -5,8 +5,10 @@
 use std::path::Path;
 
 use shaketable_reports::{NeededFaults, Sought};
-use shaketable_sim::protocol::internal::TO_REVIEW;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::TO_REVIEW;
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::prepared::{Finished, PreparedRun};
@@ -16,7 +18,6 @@ use super::state::{Evidence, Find, First, Kept, State};
 use super::{Event, Hunt, ledger};
 use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::runner::Runner;
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use crate::runtime::fault_classes::classes_in;
 use crate::runtime::story;

@@ -4,7 +4,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::scheduling;
 use super::store::{Identity, read, write};

@@ -5,9 +5,11 @@
 //! another, it is saved, and repeated without that one too. Each case states the disabled
 //! properties in `[check]`, and therefore replays by itself.
 
-use shaketable_sim::protocol::internal::split_property;
-use shaketable_sim::run::{Run, Verdict, Violation};
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::properties::split_property;
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::Hunt;
@@ -16,7 +18,6 @@ use super::sources::Repeat;
 use super::state::{Evidence, Find};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
-use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::fault_classes::classes_in;

@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use crate::output::atomic_file::{write_anew_announced, write_atomic};
 use crate::output::own_files::HUNT_LEDGER;

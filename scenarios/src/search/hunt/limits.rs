@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use shaketable_reports::{Notice, Side, command};
-use shaketable_sim::run::{Indecision, Verdict};
+use shaketable_sim::check::{Abort, Indecision, Verdict};
 
 use super::Hunt;
 use super::prepared::PreparedRun;
@@ -12,7 +12,6 @@ use crate::execution::reproduce::from_seed;
 use crate::input;
 use crate::output::atomic_file::write_anew;
 use crate::output::shell::quoted;
-use crate::registry::Abort;
 use crate::scenario::Expected;
 use crate::scenario::render::render_planned;
 

@@ -63,12 +63,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use shaketable_reports::{MechanismTotals, Unreached};
+use shaketable_sim::check::Abort;
 
 use crate::execution::audit::Audit;
 use crate::execution::parallel::WorkItem;
 use crate::execution::repetition::is_repeated;
 use crate::execution::runner::Runner;
-use crate::registry::Abort;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;

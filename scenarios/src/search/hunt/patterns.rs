@@ -4,17 +4,18 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::PatternResult;
-use shaketable_sim::history::Outcome;
-use shaketable_sim::id::{Endpoint, NodeId};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::base::id::{Endpoint, NodeId};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::spec::history::Outcome;
 use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{List, Observation, State};
 
 use super::trial_result::{self, TrialRun, observe};
 use crate::programs::keys::search::clock_readers;
-use crate::registry::AnyService;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::scenario::auto::{OPERATOR_COMMAND, PatternTrial, Profile};

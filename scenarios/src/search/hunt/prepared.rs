@@ -3,14 +3,15 @@
 use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::protocol::Bug;
+use shaketable_sim::result::Diagnosis;
 
 use super::origin::RunOrigin;
 use super::sources::{Repeat, Request, Source};
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
-use crate::registry::{Bug, Diagnosis};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use shaketable_reports::{ListProgress, counted};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::trials::State;
 
 use super::sources::list_runs;

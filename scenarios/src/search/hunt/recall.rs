@@ -4,10 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::Judgement;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Set;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Set;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::finds::{counted_cause, expects, file_name, remove_case};
@@ -21,7 +22,6 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::input;
 use crate::output::terminal::tell;
-use crate::registry::AnyService;
 use crate::runtime::RunCost;
 use crate::runtime::cause::Cause;
 use crate::runtime::executions::Purpose;

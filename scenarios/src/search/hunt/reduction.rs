@@ -6,9 +6,10 @@
 
 use std::time::{Duration, Instant};
 
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::classes::Certainty;
 use shaketable_verdicts::necessity::Rigor;
 
@@ -18,7 +19,6 @@ use crate::cases::case_format::{render, render_minimal};
 use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Runner};
-use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;

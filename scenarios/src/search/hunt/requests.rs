@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::counted;
-use shaketable_sim::protocol::internal::RequestSelector;
-use shaketable_sim::run::Run;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::faults::hosted::applications::RequestSelector;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::trials::{List, Observation, Pending, State};
 
 use super::origin::RequestRun;
 use super::trial_result::{self, TrialRun};
-use crate::registry::AnyService;
 use crate::runtime::requests::{RequestReport, RequestShape, RequestSite};
 use crate::scenario::Scenario;
 use crate::sweep::shards::Shard;

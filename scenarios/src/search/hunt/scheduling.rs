@@ -5,9 +5,10 @@
 //! - In the first round they alternate, so that even a small budget reaches each.
 //! - The order depends only on counts, so it is the same every time.
 
-use shaketable_sim::protocol::internal::{Bound, Remark, RemarkClass};
-use shaketable_sim::run::Coverage;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::plan::bound::Bound;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::classes::Classes;
 
 use super::state::{DueRun, Lane};

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::{Excess, NeededFaults, Notice, Split};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
 use shaketable_verdicts::classes::{Classes, Needs, Tally};
 
 use super::archive::Archive;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::build::Build;
 use super::state::State;

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 
 use shaketable_reports::Expects;
 use shaketable_reports::SplitPoint;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 
 use super::state::Kept;
 use super::*;
 use crate::cases::case_format::expect_and_recorded;
 use crate::execution::runner::Budget;
-use crate::registry::AnyService;
 use crate::scenario::case_record::CaseRecord;
 use crate::sweep::confirmation::Observed;
 use crate::testing::fakes::{Folder, render, scenario, tables};

@@ -1,14 +1,15 @@
 //! Translates between runs, the states of trials, and their names in reports.
 
-use shaketable_sim::history::Outcome;
-use shaketable_sim::protocol::internal::TO_REVIEW;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::remark::TO_REVIEW;
+use shaketable_sim::result::{Diagnosis, Run};
+use shaketable_sim::spec::history::Outcome;
 use shaketable_verdicts::Evidence;
 use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{Observation, State};
 
-use crate::registry::{AnyService, Diagnosis};
 use crate::runtime::Driver;
 use crate::runtime::requests::RequestReport;
 use crate::scenario::Scenario;

@@ -4,7 +4,8 @@
 
 use shaketable_reports::command;
 use shaketable_reports::triage::{FailureId, KnownFailure, Source};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass, split_property};
+use shaketable_sim::result::properties::split_property;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::finds::has_max_causes;
 use super::state::{Find, State};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use shaketable_reports::MechanismTotals;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use crate::scenario::auto::mechanisms;
 

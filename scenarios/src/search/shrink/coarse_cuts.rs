@@ -1,19 +1,19 @@
 //! The coarsest cuts. Most failures need only the last part of the run, one key, a few of the
 //! clients, and the check that fails.
 
-use shaketable_sim::id::{ClientId, Key};
-use shaketable_sim::run::Verdict;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Set;
+use shaketable_sim::base::id::{ClientId, Key};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Set;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::{AnyService, Line};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
 
 use super::edit::{changed, ends, since, without_faults, without_operations};
 use super::effort::{FEW, MANY};
 use super::lists::remove_ranges;
 use super::normalize::strikes_at;
 use super::{Failing, Shrinker};
-use crate::registry::{AnyService, Line};
 use crate::scenario::Scenario;
 
 /// Fractions of the time up to the failure to keep, one part in this many.

@@ -2,16 +2,16 @@
 
 use std::ops::Range;
 
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::id::{ClientId, Endpoint, NodeId};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::{ClientId, Endpoint, NodeId};
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Heal;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::protocol::{Line, Op};
 
-use crate::registry::{Line, Op};
 use crate::scenario::Scenario;
 
 /// From this number on, values identify the operation that writes them. Lower numbers are amounts.

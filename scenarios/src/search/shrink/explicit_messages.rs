@@ -8,13 +8,13 @@
 
 use serde_json::Value as Json;
 use shaketable_reports::Side;
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::edit::changed;
 use super::effort::FEW;
@@ -189,11 +189,11 @@ fn node(value: &Json, key: &str) -> Option<NodeId> {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::rng::Seed;
-    use shaketable_sim::run::Run;
+    use shaketable_sim::base::rng::Seed;
+    use shaketable_sim::protocol::AnyService;
+    use shaketable_sim::result::Run;
 
     use super::*;
-    use crate::registry::AnyService;
     use crate::scenario::Scenario;
     use crate::scenario::tables::Tables;
     use crate::testing::stand_ins::read;

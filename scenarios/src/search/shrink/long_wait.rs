@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::history::Outcome;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::plan::expect::{BOUND, BOUNDS};
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::time::Instant;
-
-use crate::registry::AnyService;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::spec::history::Outcome;
 
 /// What a smaller run must have in common with one in which clients waited too long.
 #[derive(Clone, Copy)]

@@ -16,17 +16,17 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use shaketable_reports::{Side, Size};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::Conditional;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::sorted::Set;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sorted::Set;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::{AnyService, Conditional};
+use shaketable_sim::result::Run;
 
 use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
-use crate::registry::AnyService;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
 use crate::runtime::{Driver, RunCost};

@@ -1,10 +1,10 @@
 //! Removes what a run did not need from its scenario: faults that were not injected, operations
 //! that were not invoked, and time after the failure.
 
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::plan::Heal;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::{Instant, Span};
 
 use super::Failing;
 use crate::runtime::Driver;

@@ -1,15 +1,15 @@
 //! The passes of shrinking and their order, from the coarsest cuts to rounder numbers.
 
-use shaketable_sim::id::{NodeId, OpId};
+use shaketable_sim::base::id::{NodeId, OpId};
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, Param, Shape, Value};
 use shaketable_sim::plan::guarantee::CONVERGENCE;
-use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, NetworkPlan, Plan};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::script;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, NetworkPlan, Plan, script};
+use shaketable_sim::protocol::Line;
 
 use super::edit::{
     Names, changed, rounded, shorter_transactions, times, with_small_names, with_times, without_idle_clients,
@@ -20,7 +20,6 @@ use super::lists::{self, faults, operations};
 use super::{Failing, Shrinker, coarse_cuts, explicit_messages, thresholds};
 use crate::cases::unshrunk;
 use crate::programs::keys::READY_AFTER_HEAL;
-use crate::registry::Line;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 
@@ -341,7 +340,7 @@ fn simplify_faults(shrinker: &mut Shrinker<'_>) {
 
 /// Returns simpler alternatives to a value.
 fn simpler(param: &Param, value: &Value) -> Vec<Value> {
-    use shaketable_sim::faults::target::Target;
+    use shaketable_sim::param::target::Target;
     match (param.shape, value) {
         (_, Value::Target(Target::Each(targets))) => {
             let without = |gone: usize| {

@@ -2,9 +2,9 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Ppm};
 use shaketable_sim::param::Value;
-use shaketable_sim::time::{Instant, Ppm};
 
 use super::edit::{
     Names, shorter_transactions, since, times, with_small_names, without_idle_clients, without_node, without_operations,
@@ -236,7 +236,7 @@ fn a_long_run_that_needs_only_its_end_begins_there_sampled() {
 #[test]
 fn a_threshold_goes_down_where_fewer_operations_reach_it() {
     let mut before = failing("directed/paxos-configurations-not-in-snapshot.toml");
-    before.scenario.script = Some(shaketable_sim::script::of(&before.run.history));
+    before.scenario.script = Some(shaketable_sim::plan::script::of(&before.run.history));
     let window = |failing: &Failing| failing.scenario.config.get("window").cloned();
     let (operations, count) = (before.size().operations, window(&before));
     // The whole pass takes minutes without optimization.

@@ -1,8 +1,8 @@
 //! Lowers thresholds in the protocol's configuration. Some failures need, for example, as many
 //! operations as there are entries before a snapshot.
 
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::param::Value;
-use shaketable_sim::sort::CompactSort;
 
 use super::Shrinker;
 use super::coarse_cuts::planned;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use shaketable_reports as reports;
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::tests::{scenarios, sheet};
 use super::{Flaw, Shard, Sheet, merge};

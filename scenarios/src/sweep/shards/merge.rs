@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::Exit;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
 
 use super::{Probe, Shard, Sheet};
 use crate::runtime::identity::SystemIdentity;

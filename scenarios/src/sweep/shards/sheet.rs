@@ -14,9 +14,9 @@ use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::sorted::Set;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sorted::Set;
 
 use super::{Executable, Shard};
 use crate::execution::run_once::Subject;

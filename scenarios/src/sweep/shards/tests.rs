@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 use shaketable_reports::{Checklist, Exit, Outcome, Summary};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::*;
 use crate::scenario::Scenario;
@@ -300,7 +300,7 @@ fn two_that_should_be_the_same_and_are_not_are_nondeterministic() {
     let scenarios = &scenarios()[..3];
     let mut twice = read(scenarios, &Choice::File, 2);
     let (at, mut again) = twice[0].clone();
-    again.parts[1].counts.simulated = shaketable_sim::time::Span::secs(1);
+    again.parts[1].counts.simulated = shaketable_sim::base::time::Span::secs(1);
     twice.push((at.with_file_name("copy.ndjson"), again));
     let (exit, text) = refused(&twice);
     assert_eq!(exit, Exit::Nondeterministic);

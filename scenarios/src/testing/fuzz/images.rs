@@ -53,7 +53,7 @@ fn check(input: &str) -> bool {
     let mut lines = input.splitn(4, '\n');
     let [manifest, config, lower, upper] = [(); 4].map(|()| lines.next().unwrap_or_default());
     let layers = [lower, upper].map(layer);
-    let hex = |layer: &Vec<u8>| shaketable_sim::text::hex(&Sha256::digest(layer));
+    let hex = |layer: &Vec<u8>| shaketable_sim::base::text::hex(&Sha256::digest(layer));
     let ids = layers.each_ref().map(|layer| format!("sha256:{}", hex(layer)));
     let config = config.replace("IDS", &format!("{ids:?}"));
     let files = [manifest.as_bytes(), config.as_bytes(), &layers[0], &layers[1]];

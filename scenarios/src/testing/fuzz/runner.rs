@@ -55,7 +55,7 @@ impl Fuzz {
 mod mutations {
     use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
-    use shaketable_sim::rng::{Seed, Stream};
+    use shaketable_sim::base::rng::{Seed, Stream};
 
     use super::Fuzz;
     use crate::scale::sample;

@@ -5,12 +5,12 @@ use std::str::FromStr;
 
 use clap::Parser;
 use shaketable_histories::words::{answered, asked};
-use shaketable_sim::faults::target::Target;
-use shaketable_sim::id::{ClientId, Key, NodeId};
+use shaketable_sim::base::id::{ClientId, Key, NodeId};
+use shaketable_sim::base::time::{Ppm, Span};
 use shaketable_sim::param::Shift;
-use shaketable_sim::script::Scripted;
-use shaketable_sim::time::{Ppm, Span};
-use shaketable_sim::workload::WORKLOADS;
+use shaketable_sim::param::target::Target;
+use shaketable_sim::plan::script::Scripted;
+use shaketable_sim::plan::workload::WORKLOADS;
 
 use super::Fuzz;
 use crate::commands::dispatch::Cli;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::base::rng::{Seed, Stream};
 
 use crate::generated::{in_parallel, variable};
 use crate::programs::commits::Repository;

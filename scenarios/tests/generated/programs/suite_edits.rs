@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::base::rng::{Seed, Stream};
 
 use crate::common::{file, folder};
 use crate::generated::{in_parallel, variable};

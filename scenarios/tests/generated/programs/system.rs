@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::base::rng::{Seed, Stream};
 
 use crate::common::file;
 use crate::programs::compiler::{STRICT, compile};

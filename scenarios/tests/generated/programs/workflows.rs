@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use serde_json::Value;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 
 use super::system::{System, has_latent_bug};
 use crate::common::{command, folder};

@@ -278,7 +278,7 @@ mod tests {
 
     use super::super::history::{Action, Call, Key, Process};
     use super::*;
-    use crate::rng::Seed;
+    use crate::base::rng::Seed;
 
     #[test]
     fn a_state_has_one_fingerprint_however_it_was_reached_and_no_other_state_has_it() {

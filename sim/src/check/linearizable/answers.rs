@@ -8,8 +8,8 @@ use super::explain::Trial;
 use super::search::Decision;
 use super::structures;
 use super::typed::MAX_TRIED;
+use crate::base::sort::CompactSort;
 use crate::check::intern::Table;
-use crate::sort::CompactSort;
 use crate::spec::{Discipline, Passage};
 
 /// Number of possible results to look for.

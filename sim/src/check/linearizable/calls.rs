@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use super::erased::ErasedHistory;
+use crate::base::id::Key;
 use crate::check::packed::PackedSort;
-use crate::id::Key;
 
 /// One operation, with the outcome to assume: that of the history, or a weaker one while the
 /// explanation tries to do without it.

@@ -3,10 +3,10 @@
 use std::fmt::Display;
 
 use super::online::Configuration;
-use crate::history::{Operation, Outcome};
-use crate::id::Key;
+use crate::base::id::Key;
+use crate::base::time::Instant;
 use crate::spec::Spec;
-use crate::time::Instant;
+use crate::spec::history::{Operation, Outcome};
 
 /// Maximum number of lines of an explanation.
 const MAX_LINES: usize = 12;

@@ -3,8 +3,8 @@
 
 use super::calls::Call;
 use super::footprints::Footprints;
+use crate::base::id::Key;
 use crate::check::intern::Index;
-use crate::id::Key;
 use crate::spec::semantics::Semantics;
 use crate::spec::{Discipline, Passage};
 

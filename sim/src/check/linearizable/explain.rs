@@ -10,9 +10,9 @@ use super::online::{Configuration, Online, OnlineVerdict};
 use super::search::Decision;
 use super::typed::Typed;
 use super::{Budget, Memory, Undecided, monitors, structures};
+use crate::base::id::Key;
 use crate::check::intern::Interner;
 use crate::check::packed::PackedSort;
-use crate::id::Key;
 use crate::spec::{Passage, Spec};
 
 /// Number of states that an explanation may visit in all its searches, in addition to some for each

@@ -181,7 +181,7 @@ fn is_subset(few: &[u32], many: &[u32]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng::{Seed, Stream};
+    use crate::base::rng::{Seed, Stream};
 
     /// Returns some numbers below a bound, in order.
     fn some(below: u64, rng: &mut Stream) -> Vec<u32> {

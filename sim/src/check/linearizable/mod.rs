@@ -34,9 +34,9 @@
 
 use std::fmt;
 
-use crate::history::Operation;
-use crate::id::Key;
+use crate::base::id::Key;
 use crate::spec::Spec;
+use crate::spec::history::Operation;
 
 mod answers;
 mod calls;
@@ -172,7 +172,7 @@ pub struct Undecided {
 /// - An operation that returned took effect between its invocation and its response.
 /// - One that failed never took effect.
 /// - One with an unknown outcome took effect at any moment after its invocation, or never.
-/// - Only [`Moment::order`](crate::history::Moment::order) decides what happened before what.
+/// - Only [`Moment::order`](crate::spec::history::Moment::order) decides what happened before what.
 ///
 /// ```
 /// use shaketable_sim::check::linearizable::{Budget, Linearizability, check};

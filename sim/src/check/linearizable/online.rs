@@ -15,10 +15,10 @@
 use std::collections::BTreeMap;
 
 use super::owned::owned_bytes;
+use crate::base::digest::digest_of;
+use crate::base::id::Key;
+use crate::base::sorted::Map;
 use crate::check::packed::PackedSort;
-use crate::digest::digest_of;
-use crate::id::Key;
-use crate::sorted::Map;
 use crate::spec::Spec;
 
 /// Number of configurations that may be visited in one step, for each that may be kept.
@@ -33,7 +33,7 @@ const COMPARISONS: (u64, u64) = (50_000, 100);
 ///
 /// ```
 /// use shaketable_sim::check::linearizable::{Online, OnlineVerdict};
-/// use shaketable_sim::id::Key;
+/// use shaketable_sim::base::id::Key;
 /// use shaketable_sim::spec::register::{Action, Op, Register, Ret};
 /// let op = |action| Op { key: Key::at(0), action };
 /// let mut online = Online::<Register>::new(1_000);

@@ -10,8 +10,8 @@ use super::explain::survivors;
 use super::search::Decision;
 use super::typed::Typed;
 use super::{Budget, BudgetShare, Conclusion, Linearizability, Memory, conclude, conclude_erased};
-use crate::history::Operation;
 use crate::spec::Spec;
+use crate::spec::history::Operation;
 
 /// A history whose keys are divided into shares.
 ///

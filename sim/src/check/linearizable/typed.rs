@@ -4,10 +4,10 @@ use super::calls::{AssumedOutcome, Call};
 use super::erased::ErasedHistory;
 use super::footprints::{ANY, CallEffect, CallKind, Footprints};
 use super::owned::owned_bytes;
+use crate::base::digest::digest_of;
+use crate::base::id::Key;
 use crate::check::intern::Interner;
-use crate::digest::digest_of;
-use crate::history::{Operation, Outcome};
-use crate::id::Key;
+use crate::spec::history::{Operation, Outcome};
 use crate::spec::semantics::Semantics;
 use crate::spec::{Discipline, Footprint, Passage, Spec};
 

@@ -2,9 +2,9 @@
 
 use super::search::{Found, search};
 use super::{Budget, Machine, Op, Verdict};
+use crate::base::sort::CompactSort;
 use crate::check::intern::Table;
 use crate::check::work::Work;
-use crate::sort::CompactSort;
 
 pub(super) fn decide(mut ops: Vec<Op>, machine: &mut dyn Machine, budget: Budget) -> Verdict {
     ops.retain(|op| op.returned.is_some() || !op.is_read);

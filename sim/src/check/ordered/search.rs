@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 
 use super::demand::Demand;
 use super::{Limit, Machine, Op};
+use crate::base::sort::CompactSort;
 use crate::check::consistency::sequential::mark;
 use crate::check::work::Work;
-use crate::sort::CompactSort;
 
 /// Approximate memory of a visited state.
 const BYTES_PER_STATE: u64 = 128;

@@ -9,9 +9,9 @@ use super::level::Level;
 use super::prepare::{Fate, Prepared};
 use super::report::{Ambiguous, Evidence, Findings, Report};
 use super::search::Times;
+use crate::base::sorted::Map;
 use crate::check::linearizable::Budget;
 use crate::check::work::Work;
-use crate::sorted::Map;
 
 /// What a search may use for each edge of the graph, in addition to its budget. Long histories need
 /// a search even if they are easy.

@@ -3,9 +3,9 @@
 use super::decision::Violation;
 use super::history::{Key, ListOp, Outcome, Process, Transaction, TransactionId, Value};
 use super::text::Names;
-use crate::history::{self, Operation};
-use crate::id::{ClientId, OpId};
-use crate::spec::{Spec, list, lists};
+use crate::base::id::{ClientId, OpId};
+use crate::spec::history::Operation;
+use crate::spec::{Spec, history, list, lists};
 
 /// Returns the history of a run as one of transactions, each named by its index from 0. Returns
 /// `None` if an operation [is none](Spec::transaction).
@@ -54,7 +54,7 @@ impl Names for OperationNames<'_> {
     }
 
     fn key(&self, key: Key) -> String {
-        crate::id::Key::at(key.0 as usize).to_string()
+        crate::base::id::Key::at(key.0 as usize).to_string()
     }
 
     fn process(&self, process: Process) -> String {

@@ -2,7 +2,6 @@
 
 use super::anomaly::{Anomaly, Scope, Shape};
 use super::level::Level;
-use crate::plan::{CheckPlan, HistoryCheck};
 
 /// An isolation level. A [`Report`](super::Report) covers every [`Level`]; the others are decided
 /// one at a time.
@@ -58,14 +57,6 @@ impl Isolation {
             "parallel-snapshot-isolation" => ParallelSnapshotIsolation,
             _ => Isolation::Level(Level::ALL.into_iter().find(|level| level.name().split(' ').eq(name.split('-')))?),
         })
-    }
-
-    /// Returns the level that a plan selects.
-    pub fn of(check: &CheckPlan) -> Isolation {
-        let HistoryCheck::Isolation(name) = check.history else {
-            return Isolation::Level(Level::StrictSerializable);
-        };
-        Isolation::named(name).expect("`isolation` is one of the levels")
     }
 
     /// Returns the strongest [`Level`] that this implies.

@@ -18,8 +18,8 @@ use super::error::{Assumption, Error};
 use super::graph::number;
 use super::history::{Process, RegisterOp};
 use super::prepare::Prepared;
+use crate::base::sort::CompactSort;
 use crate::check::packed::PackedSort;
-use crate::sort::CompactSort;
 
 /// Maximum number of next versions to keep for a version, if many were written concurrently. More
 /// would only add material for cycles.

@@ -189,7 +189,7 @@ pub fn check_registers_with_progress(
     RegisterOp::check(history, assume, DEFAULT_BUDGET, so_far)
 }
 
-/// Checks histories within a budget. Not part of the stable API.
+/// Checks histories within a budget.
 #[doc(hidden)]
 pub trait Checkable: Sized {
     /// Analyzes a history, and passes the result to `then`. `assume` applies only to registers.

@@ -27,11 +27,11 @@ use super::prepare::Version;
 use super::report::{Case, Evidence, Report};
 use super::search::Times;
 use super::{Analysis, cycles, proof};
+use crate::base::sort::CompactSort;
 use crate::check::intern::Table;
 use crate::check::linearizable::{Budget, Reason};
 use crate::check::packed::PackedSort;
 use crate::check::work::Work;
-use crate::sort::CompactSort;
 
 /// Number of steps of the solver for each variable that it assigns, and for each conflict.
 const STEPS_PER_ASSIGNMENT: u64 = 32;

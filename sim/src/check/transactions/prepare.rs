@@ -6,9 +6,9 @@ use std::ops::Range;
 use super::error::Error;
 use super::history::{Key, Op, Outcome, Transaction, TransactionId, Value};
 use super::report::Ambiguous;
+use crate::base::sort::CompactSort;
 use crate::check::intern::{Interner, Table};
 use crate::check::packed::PackedSort;
-use crate::sort::CompactSort;
 
 /// Maximum number of operations and elements of lists, so that all numbers below fit into 32 bits.
 const LIMIT: usize = 1 << 28;

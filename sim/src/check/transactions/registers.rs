@@ -16,8 +16,8 @@ use super::keys::{self, Access, Ground, Order};
 use super::prepare::{Fate, Prepared, Version, Write};
 use super::report::{Evidence, Fault, Findings, Seen};
 use super::scratch::Scratch;
+use crate::base::sort::CompactSort;
 use crate::check::packed::PackedSort;
-use crate::sort::CompactSort;
 
 /// Everything known about one register.
 #[derive(Default)]

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::anomaly::Anomaly;
 use super::history::{Key, Process, TransactionId, Value};
 use super::level::Level;
+use crate::base::sort::CompactSort;
+use crate::base::sorted::Map;
 use crate::check::linearizable::Reason;
-use crate::sort::CompactSort;
-use crate::sorted::Map;
 
 /// Maximum number of values of a list that an [`Excerpt`] shows.
 const SHOWN: usize = 12;

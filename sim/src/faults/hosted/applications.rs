@@ -1,17 +1,15 @@
 //! The faults of an application's environment: its proxies, its name server and its orchestrator.
 //!
-//! The core only schedules them. Their [`FaultHandler`] knows the connections, names and processes.
+//! The core only schedules them. Their [`FaultHandler`](crate::node::hosted::FaultHandler) knows
+//! the connections, names and processes.
 
 use super::{KILL, MAX_SEED, settle_seed};
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::rng::Stream;
 use crate::faults::settle::{ends, nodes, settle, settle_node, whom};
-use crate::faults::target::ClusterView;
 use crate::faults::{Action, FaultType};
-use crate::id::{Endpoint, NodeId};
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::protocol::programs::{FinalState, Symptom};
-use crate::rng::Stream;
-use crate::run::Verdict;
-use crate::time::Instant;
 
 const NODE: Param = whom("node", "the target nodes");
 
@@ -250,31 +248,4 @@ fn disturb(what: Disturbance, args: &Args, view: &ClusterView<'_>) -> Action {
     let seed = selects_one.then(|| args.count("seed"));
     let how = ApplicationFault { what, peers, seed, request: RequestSelector::of(args) };
     Action::Application { nodes: nodes(args), how: Box::new(how) }
-}
-
-/// Carries out the application faults of a run, and explains their outcome. `number` is the index
-/// of an injected fault.
-pub trait FaultHandler {
-    /// Begins a fault on a node. Returns the number of its immediate effects. A node reports each
-    /// later one as a [`ProgramEvent`](crate::protocol::internal::ProgramEvent).
-    fn begin(&self, number: usize, node: NodeId, fault: &ApplicationFault) -> u64;
-
-    /// Ends a fault that is not instantaneous.
-    fn end(&self, number: usize);
-
-    /// Returns the machines that must run to notice a change.
-    fn machines_to_wake(&self) -> Vec<NodeId>;
-
-    /// Adds the state of the programs to the verdict of a run that ends at this time. Supplies the
-    /// symptom of a violation, unless the core has it already.
-    fn explain(&self, _: &mut Verdict, _: &mut Option<Symptom>, _end: Instant, _machines: &[FinalState]) {}
-
-    /// Changes a node's part in the cluster.
-    fn set_standing(&self, _: NodeId, _: crate::protocol::internal::Standing) {}
-
-    /// Reports that a run is waiting beyond its planned end.
-    fn on_overtime(&self, _describe: &dyn Fn() -> String) {}
-
-    /// Adds what only the programs know about a run that has passed.
-    fn summarize(&self, _: &mut crate::outcome::Diagnosis) {}
 }

@@ -7,9 +7,9 @@
 //! campaign = { node = "n1", at = "50ms" }
 //! ```
 
+use crate::facts::Command;
 use crate::faults::settle::{nodes, settle_node, whom};
 use crate::faults::{Action, FaultType};
-use crate::node::Command;
 
 pub(super) const CAMPAIGN: FaultType = FaultType {
     name: "campaign",

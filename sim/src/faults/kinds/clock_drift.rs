@@ -5,11 +5,11 @@
 //! clock-drift = { node = "random", by = "40%", every = ["1s", "4s"], for = ["500ms", "4s"] }
 //! ```
 
+use crate::base::rng::Stream;
 use crate::faults::settle::{nodes, settle_node, whom};
-use crate::faults::target::ClusterView;
 use crate::faults::{Action, FaultType};
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::Stream;
 
 pub(super) const CLOCK_DRIFT: FaultType = FaultType {
     name: "clock-drift",

@@ -5,11 +5,11 @@
 //! clock-jump = { node = "random", by = ["-30s", "+30s"], every = ["500ms", "3s"] }
 //! ```
 
+use crate::base::rng::Stream;
 use crate::faults::settle::{nodes, settle_node, whom};
-use crate::faults::target::ClusterView;
 use crate::faults::{Action, FaultType};
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Param, Shape, Value};
-use crate::rng::Stream;
 
 pub(super) const CLOCK_JUMP: FaultType = FaultType {
     name: "clock-jump",

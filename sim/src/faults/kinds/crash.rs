@@ -6,12 +6,12 @@
 //! crash = { node = "random", every = ["300ms", "2s"], for = ["20ms", "2s"] }
 //! ```
 
+use crate::base::rng::Stream;
+use crate::base::time::Ppm;
 use crate::faults::settle::{MAX_DOWN, nodes, settle_within_budget, whom};
-use crate::faults::target::ClusterView;
 use crate::faults::{Action, DiskAfterCrash, FaultType};
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::Stream;
-use crate::time::Ppm;
 
 pub(super) const CRASH: FaultType = FaultType {
     name: "crash",

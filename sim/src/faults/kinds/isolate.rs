@@ -6,9 +6,9 @@
 //! isolate = { node = "leader", every = ["300ms", "2s"], for = ["300ms", "1s"] }
 //! ```
 
+use crate::base::id::{ClientId, Endpoint, NodeId};
 use crate::faults::settle::{ends, links, settle_node, switch, whom};
 use crate::faults::{Action, FaultType, LinkRule, MessageFilter};
-use crate::id::{ClientId, Endpoint, NodeId};
 use crate::param::{DefaultValue, Literal, Param, Shape};
 
 pub(super) const ISOLATE: FaultType = FaultType {

@@ -5,12 +5,12 @@
 //! partition = { side = "minority", every = ["1s", "4s"], for = ["300ms", "2s"] }
 //! ```
 
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::rng::Stream;
 use crate::faults::settle::links;
-use crate::faults::target::{ClusterView, Target};
 use crate::faults::{Action, FaultType, LinkRule, MessageFilter};
-use crate::id::{Endpoint, NodeId};
+use crate::param::target::{ClusterView, Target};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::Stream;
 
 pub(super) const PARTITION: FaultType = FaultType {
     name: "partition",

@@ -7,11 +7,11 @@
 //! pause = { node = "leader", every = ["1s", "4s"], for = ["100ms", "2s"] }
 //! ```
 
+use crate::base::rng::Stream;
 use crate::faults::settle::{MAX_DOWN, nodes, settle_within_budget, whom};
-use crate::faults::target::ClusterView;
 use crate::faults::{Action, FaultType};
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Param, Shape, Value};
-use crate::rng::Stream;
 
 pub(super) const PAUSE: FaultType = FaultType {
     name: "pause",

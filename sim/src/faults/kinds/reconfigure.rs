@@ -5,10 +5,10 @@
 //! reconfigure = { node = "leader", members = "some", every = ["300ms", "1s"] }
 //! ```
 
+use crate::base::id::Endpoint;
+use crate::facts::Command;
 use crate::faults::settle::{ends, nodes, settle, settle_node, whom};
 use crate::faults::{Action, FaultType};
-use crate::id::Endpoint;
-use crate::node::Command;
 
 pub(super) const RECONFIGURE: FaultType = FaultType {
     name: "reconfigure",

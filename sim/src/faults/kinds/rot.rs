@@ -5,12 +5,12 @@
 //! rot = { node = "random", at = "8s" }
 //! ```
 
+use crate::base::rng::Stream;
+use crate::base::time::Ppm;
 use crate::faults::settle::{MAX_DOWN, nodes, settle_within_budget, whom};
-use crate::faults::target::ClusterView;
 use crate::faults::{Action, FaultType};
+use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::rng::Stream;
-use crate::time::Ppm;
 
 pub(super) const ROT: FaultType = FaultType {
     name: "rot",

@@ -5,10 +5,10 @@
 //! transfer = { node = "leader", to = "random", every = ["500ms", "3s"] }
 //! ```
 
+use crate::base::id::Endpoint;
+use crate::facts::Command;
 use crate::faults::settle::{ends, nodes, settle, settle_node, whom};
 use crate::faults::{Action, FaultType};
-use crate::id::Endpoint;
-use crate::node::Command;
 
 pub(super) const TRANSFER: FaultType = FaultType {
     name: "transfer",

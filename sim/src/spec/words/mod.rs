@@ -26,7 +26,7 @@ use show::Words;
 ///
 /// ```
 /// use serde::{Deserialize, Serialize};
-/// use shaketable_sim::id::Key;
+/// # use shaketable_sim::base::id::Key;
 /// #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 /// enum Op { Balance(Key), Deposit { account: Key, sum: u64 } }
 /// shaketable_sim::words!(Op);
@@ -124,7 +124,7 @@ mod tests {
     use serde::{Deserialize, Serialize};
 
     use super::*;
-    use crate::id::{Key, NodeId};
+    use crate::base::id::{Key, NodeId};
 
     #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
     enum Sample {

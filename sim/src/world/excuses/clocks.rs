@@ -1,12 +1,12 @@
 //! Records clock errors, and finds those that exceed the protocol's assumptions.
 
 use super::{Excuse, Remedy};
-use crate::check::invariant::Excess;
-use crate::id::{NodeId, OpId};
-use crate::run::{Verdict, Violation};
-use crate::sorted::Set;
-use crate::text::and_more;
-use crate::time::{Instant, Ppm, Span};
+use crate::base::id::{NodeId, OpId};
+use crate::base::sorted::Set;
+use crate::base::text::and_more;
+use crate::base::time::{Instant, Ppm, Span};
+use crate::check::{Verdict, Violation};
+use crate::node::Excess;
 use crate::world::Core;
 use crate::world::operations::Responses;
 

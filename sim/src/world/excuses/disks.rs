@@ -1,11 +1,11 @@
 //! Records the data that disks have lost, and finds the losses that exceed the fault model.
 
 use super::Excuse;
-use crate::check::invariant::Excess;
+use crate::base::id::NodeId;
+use crate::base::time::Instant;
+use crate::check::Violation;
 use crate::faults::Action;
-use crate::id::NodeId;
-use crate::run::Violation;
-use crate::time::Instant;
+use crate::node::Excess;
 use crate::world::Core;
 
 /// A loss of synced records. Corruption counts from the boot that reads it.

@@ -7,19 +7,19 @@ use std::any::Any;
 use std::mem::take;
 use std::panic::{self, AssertUnwindSafe};
 
+use crate::check::{Indecision, Verdict, Violation};
 use crate::faults::hosted::HOSTED_FAULTS;
 use crate::faults::protocols::PROTOCOL_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
-use crate::figures::check_bounds;
-use crate::outcome::{ClockSuspect, Diagnosis, ExcusedViolation};
 use crate::param::Value;
 use crate::plan::Plan;
 use crate::plan::guarantee::{CONVERGENCE, EVENTUAL};
-use crate::run::{Indecision, Run, Verdict, Violation};
+use crate::result::figures::check_bounds;
+use crate::result::{ClockSuspect, Diagnosis, ExcusedViolation, Run};
 use crate::spec::Spec;
 
 use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
-use crate::time::Ppm;
+use crate::base::time::Ppm;
 use crate::trace::{Sink, TextSink, json};
 use crate::world::{Blueprint, Core, isolation};
 

@@ -33,11 +33,11 @@ mod disks;
 mod experiment;
 
 use super::Core;
-use crate::check::invariant::Excess;
+use crate::base::time::{Instant, Ppm};
+use crate::check::{Verdict, Violation};
 use crate::faults::{Action, LinkRule};
-use crate::run::{Verdict, Violation};
-use crate::swarm::FaultModel;
-use crate::time::{Instant, Ppm};
+use crate::node::Excess;
+use crate::plan::swarm::FaultModel;
 
 pub(super) use disks::LossCause;
 

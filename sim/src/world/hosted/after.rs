@@ -1,10 +1,10 @@
 //! Runs the command `after` of a scenario with clients, once their history has passed, and
 //! selects the nodes that a command lists after the heal.
 
+use crate::base::id::{ClientId, NodeId};
+use crate::base::time::Instant;
 use crate::faults::hosted::Control;
-use crate::id::{ClientId, NodeId};
-use crate::protocol::programs::{Standing, Unfinished};
-use crate::time::Instant;
+use crate::node::hosted::{Standing, Unfinished};
 use crate::world::Core;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -1,12 +1,12 @@
 //! Schedules the [faults of applications](crate::faults::hosted::applications).
 
+use crate::base::id::NodeId;
+use crate::base::time::Span;
+use crate::check::Verdict;
 use crate::faults::hosted::Control;
 use crate::faults::hosted::applications::{ApplicationFault, Disturbance};
 use crate::faults::{Action, InjectedFault};
-use crate::id::NodeId;
-use crate::protocol::programs::{FinalState, Outages};
-use crate::run::Verdict;
-use crate::time::Span;
+use crate::node::hosted::{FinalState, Outages};
 use crate::world::machine::Machine;
 use crate::world::{Core, Event};
 

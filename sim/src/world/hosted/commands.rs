@@ -1,10 +1,10 @@
-//! Runs test commands instead of clients: see [`crate::hosted_workload::CommandSchedule`].
+//! Runs test commands instead of clients: see [`crate::plan::workload::hosted::CommandSchedule`].
 
+use crate::base::id::{ClientId, NodeId};
+use crate::base::time::{Instant, Span};
+use crate::check::Verdict;
 use crate::faults::hosted::Control;
-use crate::hosted_workload::{CommandStep, CommandView};
-use crate::id::{ClientId, NodeId};
-use crate::run::Verdict;
-use crate::time::{Instant, Span};
+use crate::plan::workload::hosted::{CommandStep, CommandView};
 use crate::world::clients::Client;
 use crate::world::{Core, Event};
 

@@ -1,7 +1,7 @@
 //! Stops and restarts the programs of hosted nodes, and runs operator commands.
 
+use crate::base::id::NodeId;
 use crate::faults::hosted::{AWAIT_DEPENDENCIES, Control};
-use crate::id::NodeId;
 use crate::param::Value;
 use crate::world::nodes::Input;
 use crate::world::{Core, Event};

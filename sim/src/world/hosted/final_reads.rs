@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::id::{ClientId, NodeId};
-use crate::protocol::hosting::final_reads_start;
-use crate::run::Verdict;
-use crate::time::{Instant, Span};
+use crate::base::id::{ClientId, NodeId};
+use crate::base::time::{Instant, Span};
+use crate::check::Verdict;
+use crate::node::hosted::final_reads_start;
 use crate::world::Core;
 
 impl Core<'_> {

@@ -3,7 +3,7 @@
 //! Packets and timers still reach such a node, and it runs only its network stack for them.
 //! Instructions for its processes wait, as in a pause of the whole machine.
 
-use crate::id::NodeId;
+use crate::base::id::NodeId;
 use crate::param::Value;
 use crate::world::Core;
 

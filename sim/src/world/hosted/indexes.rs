@@ -4,8 +4,8 @@
 //! A server that logs an index only when it applies an entry is silent after a restart, unless it
 //! has missed an entry or a further one follows.
 
-use crate::id::NodeId;
-use crate::remark::{Remark, RemarkClass};
+use crate::base::id::NodeId;
+use crate::result::remark::{Remark, RemarkClass};
 use crate::world::Core;
 
 /// The indexes in a node's log, across its restarts.

@@ -3,13 +3,13 @@
 
 use super::clients::Client;
 use super::{Core, Event};
-use crate::id::{ClientId, Endpoint, NodeId, RequestId};
-use crate::network::Route;
+use crate::base::id::{ClientId, Endpoint, NodeId, RequestId};
+use crate::base::slab::Handle;
+use crate::base::time::Instant;
+use crate::check::{Abort, Verdict};
+use crate::machine::network::Route;
+use crate::node::hosted::{Hosting, NeededFor, Requirement};
 use crate::plan::Plan;
-use crate::protocol::hosting::{Hosting, NeededFor, Requirement};
-use crate::run::{Abort, Verdict};
-use crate::slab::Handle;
-use crate::time::Instant;
 
 mod after;
 mod applications;

@@ -8,13 +8,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::id::NodeId;
+use crate::base::time::{Instant, Ppm, Span};
+use crate::facts::{Role, VoterSet};
 use crate::faults::DiskAfterCrash;
 use crate::faults::hosted::Control;
-use crate::id::NodeId;
-use crate::node::{Role, VoterSet};
-use crate::protocol::hosting::Membership;
-use crate::protocol::programs::Standing;
-use crate::time::{Instant, Ppm, Span};
+use crate::node::hosted::{Membership, Standing};
 use crate::world::{Core, Event};
 
 /// The pause after a failed attempt doubles between these bounds. Each attempt starts a process.

@@ -1,7 +1,7 @@
 //! Limits the cost of a long outage, and reports the progress of a run that waits for its end.
 
-use crate::id::ClientId;
-use crate::time::{Instant, Span};
+use crate::base::id::ClientId;
+use crate::base::time::{Instant, Span};
 use crate::world::Core;
 
 /// A client that has not been served for this long pauses for a sixteenth of the further time, up

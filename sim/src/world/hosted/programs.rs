@@ -4,13 +4,14 @@
 //! so only the programs can still change the verdict.
 
 use super::demands_recovery;
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::time::{Instant, Span};
+use crate::check::Verdict;
 use crate::check::invariant::InvariantViolation;
 use crate::faults::Action;
 use crate::faults::trigger::Passing;
-use crate::id::{Endpoint, NodeId};
-use crate::protocol::programs::{CleanExit, Outages, ProgramEvent, RunEnd, Unfinished};
-use crate::run::Verdict;
-use crate::time::{Instant, Span};
+use crate::node::hosted::{Outages, ProgramEvent, RunEnd, Unfinished};
+use crate::result::CleanExit;
 use crate::world::{Core, Event};
 
 /// The interval at which the programs are polled in overtime. Polling is not an event.

@@ -1,6 +1,6 @@
 //! Reads all data back after a fault, before the workload can overwrite the evidence of a loss.
 
-use crate::id::ClientId;
+use crate::base::id::ClientId;
 use crate::world::Core;
 
 /// One in this many seeds has no read-backs, because some bugs need a write as the first request

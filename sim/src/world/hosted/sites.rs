@@ -1,9 +1,9 @@
 //! Follows the crash sites that programs reach: for triggers, as states, and for a hunt's list.
 
-use crate::digest::digest_of;
-use crate::id::NodeId;
-use crate::protocol::crash_site::{CrashSite, SiteKind, SiteVisit};
-use crate::sorted::Map;
+use crate::base::digest::digest_of;
+use crate::base::id::NodeId;
+use crate::base::sorted::Map;
+use crate::result::{CrashSite, SiteKind, SiteVisit};
 use crate::world::Core;
 
 /// The most visits that a run lists. Beyond it, only the rare ones are added.

@@ -1,11 +1,12 @@
-//! Applies disk faults to the [files of hosted nodes](crate::protocol::internal::Storage).
+//! Applies disk faults to the [files of hosted nodes](crate::node::hosted::Storage).
 
+use crate::base::id::NodeId;
+use crate::base::text::and_more;
+use crate::base::time::{Instant, Ppm};
+use crate::check::{Abort, Violation};
 use crate::faults::{DiskAfterCrash, DiskTrouble};
-use crate::id::NodeId;
-use crate::protocol::internal::{PowerLoss, Remark, RemarkClass};
-use crate::run::{Abort, Violation};
-use crate::text::and_more;
-use crate::time::{Instant, Ppm};
+use crate::node::hosted::PowerLoss;
+use crate::result::remark::{Remark, RemarkClass};
 use crate::world::Core;
 use crate::world::excuses::LossCause;
 use crate::world::machine::DiskLoss;

@@ -11,14 +11,14 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use crate::id::NodeId;
-use crate::rng::Delay;
-use crate::run::Abort;
-use crate::slab::Handle;
-use crate::sort::CompactSort;
-use crate::sorted::{Map, Set};
-use crate::text::and_more;
-use crate::time::{Instant, Span};
+use crate::base::id::NodeId;
+use crate::base::rng::Delay;
+use crate::base::slab::Handle;
+use crate::base::sort::CompactSort;
+use crate::base::sorted::{Map, Set};
+use crate::base::text::and_more;
+use crate::base::time::{Instant, Span};
+use crate::check::Abort;
 use crate::world::Core;
 
 /// A message is *repeated* if its cascade has already used its link this many times.

@@ -1,10 +1,10 @@
 //! Convergence: at the end of a run, replicas that have been at rest must have the same state.
 
+use crate::base::id::{NodeId, OpId};
+use crate::base::time::Instant;
+use crate::check::Verdict;
 use crate::check::invariant::InvariantViolation;
-use crate::id::{NodeId, OpId};
 use crate::plan::guarantee::CONVERGENCE;
-use crate::run::Verdict;
-use crate::time::Instant;
 use crate::world::Core;
 
 /// Maximum number of updates that a violation names.

@@ -3,7 +3,7 @@
 //! Such a run sets no deadline for recovery, so slowness proves nothing. But a cluster without
 //! faults, timers or messages that ignores request after request will never serve again.
 
-use crate::time::Instant;
+use crate::base::time::Instant;
 use crate::world::Core;
 
 /// Number of consecutive operations that must be ignored.

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::health::{Grade, Health};
 use super::rule::Party;
-use crate::id::{Endpoint, NodeId};
-use crate::node::Role;
-use crate::time::{Instant, Span};
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::time::{Instant, Span};
+use crate::facts::Role;
 use crate::world::Core;
 
 /// The time in which a program must refuse damaged data after its start, or else is compared.

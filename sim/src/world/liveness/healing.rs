@@ -21,14 +21,14 @@ use petgraph::graph::DiGraph;
 use super::health::{Health, connected};
 use super::reachability::CutOff;
 use super::rule::Party;
+use crate::base::id::{ClientId, Endpoint, NodeId};
+use crate::base::sort::CompactSort;
+use crate::base::sorted::Set;
+use crate::base::time::Instant;
+use crate::check::Verdict;
+use crate::facts::VoterSet;
 use crate::faults::hosted::Control;
-use crate::id::{ClientId, Endpoint, NodeId};
-use crate::network::Network;
-use crate::node::VoterSet;
-use crate::run::Verdict;
-use crate::sort::CompactSort;
-use crate::sorted::Set;
-use crate::time::Instant;
+use crate::machine::network::Network;
 use crate::world::Core;
 
 /// The demands on the cluster after a heal.

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::sort::CompactSort;
+use crate::base::sorted::Map;
+use crate::base::time::{Ppm, Span};
 use crate::faults::hosted::applications::Disturbance;
 use crate::faults::{Action, DiskTrouble, InjectedFault, LinkRule, MessageFilter};
-use crate::id::{Endpoint, NodeId};
-use crate::network::Route;
-use crate::sort::CompactSort;
-use crate::sorted::Map;
-use crate::swarm::FaultModel;
-use crate::time::{Ppm, Span};
+use crate::machine::network::Route;
+use crate::plan::swarm::FaultModel;
 use crate::world::Core;
 use crate::world::hosted::demands_recovery;
 
@@ -345,7 +345,7 @@ pub(super) fn connected(mut nodes: BTreeSet<NodeId>, links: Vec<Part>) -> BTreeS
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::ClientId;
+    use crate::base::id::ClientId;
 
     fn node(number: usize) -> Endpoint {
         Endpoint::Node(NodeId::at(number - 1))

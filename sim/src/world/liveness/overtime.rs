@@ -8,13 +8,13 @@
 //! health check, which follows within a second, or a sixteenth of a long wait.
 
 use super::rule::{Party, Rule};
+use crate::base::time::{Instant, Span};
+use crate::check::Verdict;
+use crate::machine::queue::{Due, Rank};
+use crate::node::hosted::final_reads_start;
 use crate::plan::Plan;
 use crate::plan::guarantee::CONVERGENCE;
-use crate::protocol::hosting::final_reads_start;
-use crate::queue::{Due, Rank};
-use crate::remark::{Remark, RemarkClass};
-use crate::run::Verdict;
-use crate::time::{Instant, Span};
+use crate::result::remark::{Remark, RemarkClass};
 use crate::world::{Core, Event};
 
 /// The shortest time by which the end of a run moves.

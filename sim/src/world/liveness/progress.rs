@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 use super::healing::{describe_reachability, names};
 use super::health::MILD_LOSS;
 use super::release::is_work;
+use crate::base::id::{ClientId, Endpoint, NodeId};
+use crate::base::time::{Instant, Ppm, Span};
 use crate::faults::{Action, LinkRule};
-use crate::id::{ClientId, Endpoint, NodeId};
-use crate::network::Route;
+use crate::machine::network::Route;
 use crate::plan::Plan;
-use crate::time::{Instant, Ppm, Span};
 use crate::world::Core;
 
 /// The progress that is demanded at any time before the heal.

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use super::health::{Grade, Health};
-use crate::id::{ClientId, Endpoint, NodeId};
-use crate::node::{Role, VoterSet};
+use crate::base::id::{ClientId, Endpoint, NodeId};
+use crate::facts::{Role, VoterSet};
 use crate::world::Core;
 
 /// The endpoints of which no progress is required.

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use super::healing::{Healed, describe_reachability, names};
 use super::rule::{Party, Rule};
-use crate::id::{ClientId, Endpoint, NodeId};
-use crate::node::{Cluster, Role, VoterSet};
-use crate::run::Violation;
-use crate::time::{Instant, Span};
-use crate::view::Subject;
-use crate::wait::patience;
+use crate::base::id::{ClientId, Endpoint, NodeId};
+use crate::base::time::{Instant, Span};
+use crate::check::Violation;
+use crate::facts::view::Subject;
+use crate::facts::{Cluster, Role, VoterSet};
+use crate::result::wait::patience;
 use crate::world::Core;
 
 /// The maximum number of clients, and of nodes, that a violation describes.

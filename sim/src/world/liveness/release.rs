@@ -5,8 +5,8 @@
 //! Then all of it completes in order, within the normal latency.
 
 use super::health::{Grade, Health};
-use crate::network::Route;
-use crate::time::Span;
+use crate::base::time::Span;
+use crate::machine::network::Route;
 use crate::world::{Core, Event};
 
 impl Core<'_> {

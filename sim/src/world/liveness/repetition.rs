@@ -3,10 +3,10 @@
 
 use super::overtime::Overtime;
 use super::rule::Party;
-use crate::id::{ClientId, NodeId, OpId};
-use crate::time::{Instant, Span};
-use crate::wait::patience;
-use crate::workload::NextRequest;
+use crate::base::id::{ClientId, NodeId, OpId};
+use crate::base::time::{Instant, Span};
+use crate::plan::workload::NextRequest;
+use crate::result::wait::patience;
 use crate::world::Core;
 
 /// The pause before a repeated request.

@@ -4,10 +4,10 @@
 //! it. But it acknowledges no new entry, and the cluster has lost a part of its fault tolerance.
 
 use super::health::{Grade, MILD_LOSS};
-use crate::id::{Endpoint, NodeId};
-use crate::run::Violation;
-use crate::time::Instant;
-use crate::view::Subject;
+use crate::base::id::{Endpoint, NodeId};
+use crate::base::time::Instant;
+use crate::check::Violation;
+use crate::facts::view::Subject;
 use crate::world::Core;
 
 /// The fewest entries in one step that suggest a snapshot.

@@ -3,9 +3,9 @@
 //! A leader that resigns repeatedly still serves every client eventually, so the other liveness
 //! checks accept it.
 
-use crate::id::NodeId;
+use crate::base::id::NodeId;
+use crate::base::time::{Instant, Span};
 use crate::plan::guarantee::LEADER_STABILITY;
-use crate::time::{Instant, Span};
 use crate::world::Core;
 
 /// The maximum number of elections that a violation lists.

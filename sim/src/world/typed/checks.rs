@@ -1,12 +1,12 @@
 //! Checks the invariants of a node type, and those that were registered as closures.
 
 use super::{Process, states};
-use crate::check::invariant::{Invariants, Selection};
-use crate::id::NodeId;
-use crate::node::Node;
+use crate::base::id::NodeId;
+use crate::check::invariant::Selection;
+use crate::node::{Invariants, Node};
 use crate::plan::Plan;
-use crate::protocol::hooks::{ClosureInvariants, Hooks};
 use crate::world::Core;
+use crate::world::hooks::{ClosureInvariants, Hooks};
 use crate::world::nodes::CheckResult;
 
 #[derive(Clone)]

@@ -3,7 +3,7 @@
 use std::hint::black_box;
 
 use super::{Typed, message_ref};
-use crate::id::NodeId;
+use crate::base::id::NodeId;
 use crate::node::{Effect, EffectOf, Node};
 use crate::world::Core;
 use crate::world::tracing::TracedEffect;

@@ -3,13 +3,13 @@
 use std::mem;
 
 use super::{Process, Typed, message_ref, name_of};
-use crate::digest::digest_of;
-use crate::disk::RecordId;
-use crate::growth::with_room;
-use crate::id::NodeId;
-use crate::network::Name;
+use crate::base::digest::digest_of;
+use crate::base::growth::with_room;
+use crate::base::id::NodeId;
+use crate::base::slab::{Handle, Slab};
+use crate::machine::disk::RecordId;
+use crate::machine::network::Name;
 use crate::node::{DiskError, Effect, EffectOf, Message, Node};
-use crate::slab::{Handle, Slab};
 use crate::world::Core;
 use crate::world::machine::Interruption;
 use crate::world::nodes::{Fate, Stop};

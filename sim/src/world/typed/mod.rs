@@ -12,21 +12,20 @@ use std::mem;
 use erased_serde::Serialize;
 
 use super::Core;
+use super::hooks::Hooks;
 use super::nodes::{CheckResult, Input, MessageRef, Nodes, Stop, Traits};
-use crate::check::invariant::{Excess, InvariantViolation, Invariants, Now};
-use crate::disk::RecordId;
-use crate::growth::with_room;
-use crate::id::{NodeId, RequestId};
-use crate::network::Name;
-use crate::node::{
-    Cluster, Ctx, Effect, EffectOf, IGNORED_COMMAND, Message, Milestone, Node, Recovered, Role, VoterSet,
-};
+use crate::base::growth::with_room;
+use crate::base::id::{NodeId, RequestId};
+use crate::base::slab::{Handle, Slab};
+use crate::base::time::Span;
+use crate::check::invariant::{InvariantViolation, Now};
+use crate::facts::{Cluster, IGNORED_COMMAND, Milestone, Role, VoterSet};
+use crate::machine::disk::RecordId;
+use crate::machine::network::Name;
+use crate::machine::timers::{Slot, TimerNames};
+use crate::node::hosted::Storage;
+use crate::node::{Ctx, Effect, EffectOf, Excess, Invariants, Message, Node, Recovered};
 use crate::plan::Plan;
-use crate::protocol::hooks::Hooks;
-use crate::protocol::internal::Storage;
-use crate::slab::{Handle, Slab};
-use crate::time::Span;
-use crate::timers::{Slot, TimerNames};
 use checks::Checks;
 use process::Process;
 
@@ -298,19 +297,19 @@ impl<N: Node> Nodes for Typed<'_, N> {
         self.processes[node.index()].state.as_ref()?.storage()
     }
 
-    fn hosting(&self) -> Option<crate::protocol::internal::Hosting> {
+    fn hosting(&self) -> Option<crate::node::hosted::Hosting> {
         self.hooks.hosting
     }
 
-    fn before_run(&self, seed: crate::rng::Seed) {
+    fn before_run(&self, seed: crate::base::rng::Seed) {
         N::before_hosted_run(self.config, seed);
     }
 
-    fn reseeds(&self) -> &[(crate::time::Instant, u64)] {
+    fn reseeds(&self) -> &[(crate::base::time::Instant, u64)] {
         N::hosted_reseeds(self.config)
     }
 
-    fn fault_handler(&self) -> Option<&dyn crate::protocol::internal::FaultHandler> {
+    fn fault_handler(&self) -> Option<&dyn crate::node::hosted::FaultHandler> {
         N::hosted_fault_handler(self.config)
     }
 

@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
-use crate::disk::RecordId;
-use crate::node::{Ctx, EffectOf, Node, Recovered, Stored};
-use crate::timers::TimerNames;
+use crate::machine::Stored;
+use crate::machine::disk::RecordId;
+use crate::machine::timers::TimerNames;
+use crate::node::{Ctx, EffectOf, Node, Recovered};
 
 #[derive(Clone)]
 pub(super) struct Process<N: Node> {

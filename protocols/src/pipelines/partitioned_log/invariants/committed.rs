@@ -1,8 +1,8 @@
 //! The committed log of a partition, and the invariants of producers and transactions in it.
 
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
-use shaketable_sim::id::ClientId;
-use shaketable_sim::sorted::Map;
 
 use super::super::log::{Body, Entry, Epoch};
 use super::{ATOMICITY, NO_DUPLICATES, NO_HANGING};
@@ -99,8 +99,8 @@ impl CommittedLog {
 
 #[cfg(test)]
 mod tests {
+    use shaketable_sim::base::id::NodeId;
     use shaketable_sim::check::invariant::Now;
-    use shaketable_sim::id::NodeId;
 
     use super::super::super::log::tests::{data, marker};
     use super::*;

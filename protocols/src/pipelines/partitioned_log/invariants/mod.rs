@@ -5,11 +5,12 @@
 
 use std::ops::Range;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::{Map, Set};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Property, Selection};
+use shaketable_sim::node::Invariants;
+use shaketable_sim::spec::history::History;
 
 mod committed;
 

@@ -1,6 +1,6 @@
 //! Figure 3, word by word, and random histories on which the monitor must agree with it.
 
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::base::rng::{Seed, Stream};
 
 use super::*;
 

@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 
 use serde_json::{Value, json};
 use shaketable_guest::ExitStatus;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::Inspect;
 use crate::output::streams::{stderr, stdout};

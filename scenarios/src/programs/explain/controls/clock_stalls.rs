@@ -5,16 +5,17 @@
 
 use std::ops::Range;
 
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Violation;
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::history::Outcome;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::run::{Run, Violation};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::spec::history::Outcome;
 
 use crate::programs::keys::READY_AFTER_HEAL;
 use crate::programs::spec::test_commands::operation::Commands;
-use crate::registry::AnyService;
 
 const STEP: &str = "clock-jump";
 

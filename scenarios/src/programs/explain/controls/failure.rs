@@ -1,9 +1,12 @@
 //! Executes the review of a violation, and reports its verdict.
 
+use shaketable_sim::check;
+use shaketable_sim::check::Abort;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::RemarkClass;
-use shaketable_sim::run::{self, Coverage, Run};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::remark::RemarkClass;
+use shaketable_sim::result::{Coverage, Diagnosis, Run};
 use shaketable_verdicts::Step;
 use shaketable_verdicts::controls::Review;
 use shaketable_verdicts::controls::failure::{self, Condition, Control, Facts, Verdict};
@@ -12,7 +15,6 @@ use super::Examination;
 use super::clock_stalls::catch_ups;
 use crate::programs::keys::{CLOCK_FAULT_ADVICE, FILE_SYSTEM, SYNC_STARTUP};
 use crate::programs::workload::test_commands::driver;
-use crate::registry::{Abort, AnyService, Diagnosis};
 use crate::runtime::cause::NeededFault;
 use crate::runtime::{Cancelled, Driver, story};
 
@@ -22,7 +24,7 @@ const WITHOUT_CLOCK_FAULTS: Control = Control::Without(Condition::ClockFault);
 /// Returns the kind of fault that the violation needs, if a system may be meant to fail that way.
 /// If the review of a pass `has_found` the violation, a passing control needs that review too.
 pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Option<NeededFault>, Cancelled> {
-    let run::Verdict::Violation(violation) = run.outcome.verdict.clone() else { return Ok(None) };
+    let check::Verdict::Violation(violation) = run.outcome.verdict.clone() else { return Ok(None) };
     // Clients define the service that a system promises, so a stall remains a violation for them.
     let may_stall = driver(run.program) != Driver::Clients;
     let catch_ups = if may_stall { catch_ups(run.with_injected_faults(), run.outcome, &violation) } else { Vec::new() };
@@ -42,13 +44,13 @@ pub(super) fn review(run: &mut Examination<'_>, has_found: bool) -> Result<Optio
         let outcome = if has_found { run.execute_reviewed(&plan, &args)? } else { run.execute(plan, args)? };
         let usual = controls.iter().find(|(known, _)| *known == WITHOUT_CLOCK_FAULTS);
         review.record(match (&outcome.verdict, control, usual) {
-            (run::Verdict::Pass, Control::CatchUp(index), Some((_, usual)))
+            (check::Verdict::Pass, Control::CatchUp(index), Some((_, usual)))
                 if catch_ups[index].shows_stall(&outcome, usual) =>
             {
                 failure::Outcome::PassedAfterStall
             }
-            (run::Verdict::Pass, ..) => failure::Outcome::Passed,
-            (run::Verdict::Violation(other), ..) if other.at < violation.at => failure::Outcome::FailedEarlier,
+            (check::Verdict::Pass, ..) => failure::Outcome::Passed,
+            (check::Verdict::Violation(other), ..) if other.at < violation.at => failure::Outcome::FailedEarlier,
             _ if outcome.verdict.abort() == Some(Abort::CannotSimulate) => failure::Outcome::Aborted,
             _ => failure::Outcome::Other,
         });
@@ -104,7 +106,7 @@ impl Examination<'_> {
         const REMEDY: &str = "use a monotonic clock for timers, or set `relies-on-clock = true` in [program]";
         // The counts of the control run lack the violation, and have the checks after it.
         let own = &mut *self.outcome;
-        own.verdict = run::Verdict::Pass;
+        own.verdict = check::Verdict::Pass;
         own.coverage = Coverage { events: own.coverage.events, ..control.coverage };
         own.diagnosis = Diagnosis { is_restored: own.diagnosis.is_restored, ..control.diagnosis };
         self.remark(RemarkClass::Advice, "clock-stall", REASON, REMEDY);
@@ -144,7 +146,7 @@ impl Examination<'_> {
             // One bug may need it in some runs and not in others.
             Condition::PosixModel => return None,
         };
-        if let run::Verdict::Violation(violation) = &mut self.outcome.verdict {
+        if let check::Verdict::Violation(violation) = &mut self.outcome.verdict {
             story::extend_lead(&mut violation.story, lines);
         }
         Some(cause)
@@ -154,10 +156,10 @@ impl Examination<'_> {
         let line = match on_ext4.map(|control| control.verdict) {
             None if !self.outcome.diagnosis.after_power_loss => return,
             None => "ext4 with default options can do this".to_owned(),
-            Some(run::Verdict::Pass) => "this needs the POSIX model; the same run passes on ext4".to_owned(),
+            Some(check::Verdict::Pass) => "this needs the POSIX model; the same run passes on ext4".to_owned(),
             Some(other) => format!("found with the POSIX model; the same run on ext4 ends with: {other}"),
         };
-        if let run::Verdict::Violation(violation) = &mut self.outcome.verdict {
+        if let check::Verdict::Violation(violation) = &mut self.outcome.verdict {
             violation.story.push(format!("file system: {line}"));
         }
     }

@@ -4,18 +4,20 @@ mod clock_stalls;
 mod failure;
 mod pass;
 
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{HOSTED_FAULTS, Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::protocol::{AnyService, Setting};
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::requests::applications;
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::program::Program;
-use crate::registry::{AnyService, Setting};
 use crate::runtime::cause::NeededFault;
 use crate::runtime::{Cancelled, ControlRun, RunControl};
 

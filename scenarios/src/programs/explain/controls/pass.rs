@@ -1,12 +1,14 @@
 //! Executes the review of a passing run, and reports its verdict.
 
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check;
+use shaketable_sim::check::Violation;
 use shaketable_sim::faults::Start;
-use shaketable_sim::history::Outcome;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{PropertyState, Remark, RemarkClass};
-use shaketable_sim::run::{self, Violation};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::result::properties::PropertyState;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::spec::history::Outcome;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::controls::Review;
 use shaketable_verdicts::controls::pass::{Control, Facts, Retest, Verdict};
@@ -41,11 +43,11 @@ pub(super) fn review(run: &mut Examination<'_>) -> Result<(), Cancelled> {
         let answer = match review.step() {
             Step::Run(Control::KeepsRunning(exit)) => {
                 let args = run.args_with(SUSPECT, Value::Count(exits[exit].node.index() as u64));
-                run.execute(run.without_faults(), args)?.verdict == run::Verdict::Pass
+                run.execute(run.without_faults(), args)?.verdict == check::Verdict::Pass
             }
             Step::Run(Control::SuitePasses) => {
                 suite::judge(run)?;
-                run.outcome.verdict == run::Verdict::Pass
+                run.outcome.verdict == check::Verdict::Pass
             }
             Step::Run(Control::DriverEnds) => {
                 let control = run.execute(run.without_faults(), run.args())?;
@@ -67,12 +69,12 @@ pub(super) fn review(run: &mut Examination<'_>) -> Result<(), Cancelled> {
             ));
             story.push("if this exit is intended, add the node to `may-exit` in [program.discovery]".to_owned());
             run.outcome.verdict =
-                run::Verdict::Violation(Violation::new("invariant", NO_UNPLANNED_EXIT, exit.at, story));
+                check::Verdict::Violation(Violation::new("invariant", NO_UNPLANNED_EXIT, exit.at, story));
             run.outcome.diagnosis.symptom = Some(exit.symptom.clone());
         }
         Verdict::StuckDriver => {
             let why = format!("{}\ncontrol run: without faults, the command ends", stuck[0].1);
-            run.outcome.verdict = run::Verdict::inconclusive(why);
+            run.outcome.verdict = check::Verdict::inconclusive(why);
         }
         Verdict::Recovered(_) => {
             let own = &mut *run.outcome;
@@ -137,7 +139,7 @@ impl<'a> Examination<'a> {
         ];
         let run = &mut *self.outcome;
         run.coverage.record_property(&test.property(PropertyState::Violated(story.join("\n"))));
-        run.verdict = run::Verdict::Violation(Violation::new("command", test.property_id(), run.end, story));
+        run.verdict = check::Verdict::Violation(Violation::new("command", test.property_id(), run.end, story));
         Cause::new(Detail::Message(cause)).report(&mut self.outcome.diagnosis);
     }
 }

@@ -6,12 +6,13 @@ mod story;
 use std::collections::BTreeSet;
 
 use shaketable_reports::counted;
-use shaketable_sim::history::Outcome;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::text::and_more;
+use shaketable_sim::check;
+use shaketable_sim::check::Violation;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{self, Violation};
-use shaketable_sim::text::and_more;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::spec::history::Outcome;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::races::{Control, Execution, Masks, Race, Status, TrialResult, Variant, Verdict, is_within};
 
@@ -151,7 +152,7 @@ pub(super) fn judge(
                 Some(Outcome::Ok { returned, .. }) => returned.at,
                 _ => outcome.end,
             };
-            outcome.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
+            outcome.verdict = check::Verdict::Violation(Violation::new("race", property, at, story));
             Cause::new(Detail::Message(printable(&trial.pair.to_string()))).report(&mut outcome.diagnosis);
         }
         Verdict::CutShort => {

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_reports::counted;
 use shaketable_reports::traffic::live::names_credential;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::text::{and_more, truncate};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::text::{and_more, truncate};
 use shaketable_verdicts::races::{
     Changes, Control, MASK, Masks, Overlap, Race, Results, Row, State, Status, Variant, is_within,
 };

@@ -1,9 +1,10 @@
 //! The run of a suite without faults. Only the tests that pass in it are judged in other runs.
 
 use shaketable_reports::counted;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::check::Abort;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{Abort, Remark, RemarkClass};
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::suite::{Baseline, Message, Start, Status, Test};
 
 use crate::programs::explain::controls::Examination;

@@ -1,7 +1,8 @@
 //! Judges a run of a suite whose faults select requests.
 
 use shaketable_sim::faults::InjectedFault;
-use shaketable_sim::protocol::internal::{RemarkClass, RequestSelector};
+use shaketable_sim::faults::hosted::applications::RequestSelector;
+use shaketable_sim::result::remark::RemarkClass;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::Baseline;
 use shaketable_verdicts::suite::comparison::{Comparison, Control, Fault, Judgement};

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 use shaketable_verdicts::suite::{Message, Report, Start, Test};
 
 use crate::programs::explain::cause::template;

@@ -1,7 +1,7 @@
 //! Finds and reports the tests whose result varies between seeds without any fault.
 
 use shaketable_reports::command;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 use shaketable_verdicts::suite::{Baseline, Status, Test};
 
 use crate::output::shell::quoted;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::words::Words;
 use crate::programs::machine::traffic::Hit;

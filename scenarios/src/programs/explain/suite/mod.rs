@@ -21,9 +21,10 @@ mod words;
 
 use std::sync::Arc;
 
-use shaketable_sim::protocol::internal::{Abort, PropertyState, TO_REVIEW, split_property};
-use shaketable_sim::run::{Verdict, Violation};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::check::{Abort, Verdict, Violation};
+use shaketable_sim::result::properties::{PropertyState, split_property};
+use shaketable_sim::result::remark::TO_REVIEW;
 
 use super::controls::Examination;
 use super::races;

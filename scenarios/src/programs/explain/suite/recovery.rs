@@ -1,9 +1,10 @@
 //! Judges a run in which a suite was the load.
 
+use shaketable_sim::base::time::Instant;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::RemarkClass;
-use shaketable_sim::run::Run;
-use shaketable_sim::time::Instant;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::RemarkClass;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::recovery::{Control, Reason, Recovered, Recovery};
 use shaketable_verdicts::suite::{Start, Test};
@@ -12,7 +13,6 @@ use super::Finding;
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::SUITE_AS_LOAD;
 use crate::programs::machine::suite::{Attempt, Observed};
-use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::cause::{Occasion, SuiteCause, subject};
 use crate::runtime::requests::RequestReport;

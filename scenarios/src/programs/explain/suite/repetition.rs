@@ -1,11 +1,12 @@
 //! Repeats a lost response with other seeds, to tell a bug from a flaky test.
 
 use shaketable_reports::counted;
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::faults::hosted::applications::RequestSelector;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::protocol::internal::RequestSelector;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::{Baseline, QUICK_SEEDS, Repeat, Repeated, Repetition, Start, Status, Test};
 use shaketable_verdicts::trials::Observation;
@@ -16,7 +17,6 @@ use crate::programs::explain::controls::Examination;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::{Hit, RequestLog};
 use crate::programs::spec::test_commands::selection::with_only_test;
-use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::cause::subject;
 use crate::runtime::requests::{RequestShape, RequestSite};

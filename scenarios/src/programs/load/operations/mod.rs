@@ -5,10 +5,10 @@ mod step;
 
 use std::sync::Arc;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, Value, suggest};
 use shaketable_sim::plan::CLIENTS;
-use shaketable_sim::protocol::Duty;
 
 use super::{Reader, setting, text};
 use crate::programs::keys::operations::{OPERATIONS, VALUE_SIZE};

@@ -1,6 +1,6 @@
 //! Reads the steps of one operation template. The shapes of their values have been checked.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::param::{Raw, RawKind, suggest};
 
 use super::declare::is_numbered;

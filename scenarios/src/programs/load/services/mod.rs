@@ -6,10 +6,10 @@ mod network;
 use std::net::Ipv4Addr;
 
 use shaketable_containers::compose::PortMapping;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::node::groups::FAULT_CLASSES;
 use shaketable_sim::param::{Args, ParamError, Raw, RawKind, Value, suggest};
-use shaketable_sim::protocol::groups::FAULT_CLASSES;
-use shaketable_sim::time::Span;
 
 use super::{Reader, entries, text};
 use crate::programs::keys::READY_AFTER_HEAL;

@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
+use shaketable_sim::node::groups::FAULT_CLASSES;
 use shaketable_sim::param::{ParamError, Raw, suggest};
-use shaketable_sim::protocol::groups::FAULT_CLASSES;
 
 use super::{MAX_HOSTNAME, MAX_LABEL, Reader, expected, ipam, text, texts};
 use crate::programs::spec::service::{NetworkMode, Networking};

@@ -2,10 +2,10 @@
 
 pub(super) mod templates;
 
-use shaketable_sim::id::{ClientId, NodeId};
+use shaketable_sim::base::id::{ClientId, NodeId};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Raw, RawKind, suggest};
-use shaketable_sim::script::Scripted;
-use shaketable_sim::time::Span;
+use shaketable_sim::plan::script::Scripted;
 
 use super::operations::has_templates;
 use super::{Reader, entries, setting, text};

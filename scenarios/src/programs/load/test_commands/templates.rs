@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::param::{ParamError, Raw, suggest};
 
 use crate::programs::load::{Reader, text};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use shaketable_containers::image::{User, resolve};
 use shaketable_guest::SCENARIO;
 use shaketable_guest::container::Project;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::Config;
 use crate::programs::spec::container::DEFAULT_PATH;

@@ -9,14 +9,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use shaketable_guest::{Command, DATA, FileSystem, OUTPUT, STOP_FAULTS, Tracking};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{ClockPlan, Plan};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::{Instant, Span};
 
 use super::history::{self, RecordedHistory};
 use super::io::Action;

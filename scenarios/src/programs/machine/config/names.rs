@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use shaketable_containers::compose::PortMapping;
 use shaketable_guest::network::{Bridge, NetworkOptions, PublishedPort, Subnet};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::Config;
 use crate::programs::spec::service::{NetworkMode, Networking};

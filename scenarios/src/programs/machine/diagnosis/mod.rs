@@ -11,10 +11,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shaketable_guest::{Crash, Job};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{FinalState, Symptom};
-use shaketable_sim::run::{Indecision, Verdict, Violation};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::{Indecision, Verdict, Violation};
+use shaketable_sim::node::hosted::FinalState;
+use shaketable_sim::result::Symptom;
 
 use super::host::{Host, Hosts};
 use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};

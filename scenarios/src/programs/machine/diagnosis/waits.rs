@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use shaketable_guest::{BlockedCall, Job, TcpConnection, TcpState, WaitingProcess, Waits};
 use shaketable_reports::counted;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::text::and_more;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::text::and_more;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::End;
 use crate::programs::machine::host::Host;

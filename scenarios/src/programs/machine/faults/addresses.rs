@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use shaketable_guest::network::{Addressing, NetworkOptions};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::DnsError;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::faults::hosted::applications::DnsError;
 
 use crate::programs::machine::config::Config;
 

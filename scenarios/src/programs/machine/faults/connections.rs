@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use shaketable_guest::{Flow, SegmentKind};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::ApplicationFault;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::faults::hosted::applications::ApplicationFault;
 
 use crate::programs::machine::traffic::Conversation;
 

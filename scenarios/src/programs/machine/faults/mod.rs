@@ -12,9 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_guest::network::Addressing;
 use shaketable_guest::{Flow, Packet};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ApplicationFault, Disturbance, DnsError, ProgramEvent};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError};
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::config::Config;
 use super::races::Races;

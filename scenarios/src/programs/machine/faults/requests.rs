@@ -1,9 +1,10 @@
 //! The faults and the triggers that wait for a decoded request.
 
 use shaketable_guest::{Flow, Packet, SegmentKind};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::faults::hosted::applications::{Disturbance, RequestSelector};
 use shaketable_sim::faults::trigger::Phase;
-use shaketable_sim::protocol::internal::{Disturbance, ProgramEvent, RequestSelector};
-use shaketable_sim::time::Instant;
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::connections::Found;
 use super::{Active, Fate, Faults};

@@ -2,9 +2,10 @@
 
 use serde_json::Value;
 use shaketable_guest::{Error, ExitStatus, Job};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass, Standing};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Span;
+use shaketable_sim::node::hosted::{ProgramEvent, Standing};
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::{Cluster, Guest};
 use crate::programs::machine::io::{Action, Io};

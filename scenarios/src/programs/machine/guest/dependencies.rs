@@ -1,9 +1,10 @@
 //! Applies the state of a service's dependencies to its restarts, its exits and its recovery.
 
 use shaketable_guest::{Error, ExitStatus};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::Guest;
 use super::health::{Checking, Health};

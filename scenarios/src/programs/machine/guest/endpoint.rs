@@ -7,9 +7,10 @@
 use std::net::Ipv4Addr;
 
 use shaketable_guest::Packet;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};

@@ -1,10 +1,11 @@
 //! Captures the stacks and the blocked calls that explain a failure.
 
 use shaketable_guest::Crash;
-use shaketable_sim::id::ClientId;
-use shaketable_sim::protocol::internal::{FinalState, Symptom};
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::node::hosted::FinalState;
+use shaketable_sim::result::Symptom;
 
 use super::{Cluster, Guest};
 use crate::programs::machine::branch::Branch;

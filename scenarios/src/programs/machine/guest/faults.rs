@@ -5,12 +5,12 @@ use std::rc::Weak;
 use std::sync::Arc;
 
 use shaketable_guest::{Error, ExitStatus, Packet};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{
-    ApplicationFault, Diagnosis, FaultHandler, FinalState, ProgramEvent, Standing, Symptom,
-};
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::faults::hosted::applications::ApplicationFault;
+use shaketable_sim::node::hosted::{FaultHandler, FinalState, ProgramEvent, Standing};
+use shaketable_sim::result::{Diagnosis, Symptom};
 
 use super::life_cycle::MIN_BACKOFF;
 use super::{Cluster, Guest};

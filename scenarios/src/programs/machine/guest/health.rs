@@ -1,7 +1,7 @@
 //! Runs the health check and the port probes of a service.
 
 use shaketable_guest::{Error, ExitStatus, Job};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};

@@ -3,9 +3,10 @@
 use std::rc::Rc;
 
 use shaketable_guest::{Error, ExitStatus, Job};
-use shaketable_sim::node::Role;
-use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass, RemarkEffect};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::Role;
+use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 
 use super::Guest;
 use super::dependencies::Activity;

@@ -24,10 +24,11 @@ use std::sync::Arc;
 
 use shaketable_guest::container::SharedVolumes;
 use shaketable_guest::{Error, ExitStatus, Job, Output};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{Control, Standing};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::faults::hosted::Control;
+use shaketable_sim::node::hosted::Standing;
 
 use super::config::Config;
 use super::diagnosis::Evidence;

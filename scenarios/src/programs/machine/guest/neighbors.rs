@@ -1,7 +1,7 @@
 //! Wakes the machines that share sockets with a guest.
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::ProgramEvent;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};

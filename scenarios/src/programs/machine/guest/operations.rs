@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 use shaketable_guest::{Error, ExitStatus, Job};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::internal::ProgramEvent;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};

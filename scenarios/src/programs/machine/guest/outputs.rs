@@ -1,8 +1,8 @@
 //! Runs a machine for one slice, and handles its outputs.
 
 use shaketable_guest::{Output, Packet, Probe};
-use shaketable_sim::node::Milestone;
-use shaketable_sim::protocol::internal::ProgramEvent;
+use shaketable_sim::facts::Milestone;
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::Guest;
 use crate::programs::keys::search::BETWEEN_READINGS;

@@ -1,8 +1,8 @@
 //! A machine's part in a [race of two requests](crate::programs::machine::races).
 
 use shaketable_guest::{Job, Output, Packet, TcpClient};
-use shaketable_sim::protocol::internal::ProgramEvent;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};

@@ -2,8 +2,8 @@
 
 use serde::de::IgnoredAny;
 use shaketable_guest::{Job, STOP_FAULTS_FILE};
-use shaketable_sim::protocol::internal::ProgramEvent;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::node::hosted::ProgramEvent;
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};

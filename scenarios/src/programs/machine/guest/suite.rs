@@ -1,7 +1,7 @@
 //! Follows the suite on the test machine, and ends it when it is out of time.
 
 use shaketable_guest::{Error, ExitStatus, Output, Packet};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};

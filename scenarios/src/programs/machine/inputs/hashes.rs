@@ -7,7 +7,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
-use shaketable_sim::text::hex;
+use shaketable_sim::base::text::hex;
 
 use crate::programs::spec::paths::is_executable;
 

@@ -13,7 +13,7 @@ use std::sync::{Mutex, PoisonError};
 
 use shaketable_guest::Output;
 use shaketable_guest::container::Source;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::config::Config;
 use super::observer;

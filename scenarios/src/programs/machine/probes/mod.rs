@@ -8,7 +8,7 @@ mod port;
 use std::net::Ipv4Addr;
 
 use shaketable_guest::{Packet, Probe};
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use crate::programs::spec::probe_target::Target;
 use port::{Failure, Port};

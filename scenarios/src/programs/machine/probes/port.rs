@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use shaketable_guest::Probe;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::http::{self, Response};
 use crate::programs::spec::probe_target::{Target, Tolerance};

@@ -1,8 +1,8 @@
 //! Turns the guidance records of the Antithesis SDKs into states for the guided search.
 
 use serde_json::Value;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::result::properties::{PropertyEvent, PropertyKind, PropertyState};
 
 /// The bits of a difference that are ignored. Its sign, its exponent and one more bit remain, so
 /// the classes get finer as the operands approach each other.

@@ -4,7 +4,7 @@ mod guidance;
 mod panics;
 mod records;
 
-use shaketable_sim::protocol::internal::{PropertyKind, PropertyState};
+use shaketable_sim::result::properties::{PropertyKind, PropertyState};
 
 use super::io::Action;
 use crate::programs::spec::properties::LogProperties;

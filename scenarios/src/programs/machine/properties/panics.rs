@@ -5,7 +5,8 @@
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
-use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
+use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use crate::programs::keys::TASK_PANIC;
 use crate::programs::machine::io::Action;

@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_json::Value;
 use shaketable_guest::OUTPUT;
 use shaketable_reports::visible;
-use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
-use shaketable_sim::text::first_bytes;
+use shaketable_sim::base::text::first_bytes;
+use shaketable_sim::result::properties::{PropertyEvent, PropertyKind, PropertyState};
 
 use super::guidance;
 use crate::programs::machine::io::Action;

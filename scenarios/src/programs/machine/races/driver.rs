@@ -6,10 +6,10 @@ use std::net::SocketAddrV4;
 use std::rc::{Rc, Weak};
 
 use shaketable_guest::{ExitStatus, Job, Packet, TcpClient};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::ProgramEvent;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::ProgramEvent;
 use shaketable_verdicts::races::{Execution, Keys, Overlap, State, Status};
 
 use super::accounts::Accounts;

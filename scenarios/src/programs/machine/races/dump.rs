@@ -6,7 +6,7 @@ use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 use serde_json::Value;
 use shaketable_guest::{Command, ExitStatus};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 use shaketable_verdicts::races::{Changes, Keys, Row};
 
 use super::recording::Database;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use shaketable_guest::{Flow, Packet};
 use shaketable_reports::traffic::live::{Decoded, names_credential};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::Segment;
 use super::recording::Server;

@@ -13,7 +13,7 @@ mod recording;
 mod script;
 
 use shaketable_guest::Flow;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::time::Instant;
 
 use super::config::Config;
 use super::faults::Connection;

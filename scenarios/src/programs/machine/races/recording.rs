@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_verdicts::races::Status;
 
 use super::{Segment, content};

@@ -1,7 +1,7 @@
 //! The steps of a trial and of its control runs.
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 use shaketable_verdicts::races::{Control, Variant};
 
 use super::recording::{Database, Recording, Request};

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use shaketable_guest::{Packet, Probe, TcpClient};
-use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::Failure;
 use super::connection::Connection;

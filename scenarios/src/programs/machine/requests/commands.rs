@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use shaketable_guest::{Command, Error, ExitStatus, Job, Machine};
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::{Failure, MAX_RESPONSE};
 use crate::programs::spec::operations::Reply;

@@ -2,7 +2,7 @@
 
 use regex_lite::Regex;
 use shaketable_guest::{Packet, TcpClient, TcpEnd};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::http::{Extent, Response};
 use super::{Failure, MAX_RESPONSE};

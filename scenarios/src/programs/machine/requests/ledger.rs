@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
 
 use super::commands::Orders;
 use super::request::Values;

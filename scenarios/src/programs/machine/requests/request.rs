@@ -3,7 +3,7 @@
 use regex_lite::Regex;
 use serde_json::{Map, Value};
 use shaketable_guest::Command;
-use shaketable_sim::id::{NodeId, OpId};
+use shaketable_sim::base::id::{NodeId, OpId};
 
 use crate::programs::machine::config::Config;
 use crate::programs::spec::operations::text::{Place, Text};

@@ -5,14 +5,14 @@ mod runners;
 
 use std::sync::Arc;
 
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::result::Diagnosis;
 
 use super::diagnosis::errors::ServiceErrors;
 use super::races::{Obstacle, Recording, Trial};
 use super::traffic::RequestLog;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, LONG_WITHIN};
-use crate::registry::Diagnosis;
 use runners::Reader;
 
 pub(in crate::programs) use runners::TestResult;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::mem::take;
 
 use shaketable_reports::traffic::live::{Decoded, Sql};
-use shaketable_sim::digest::digest_of;
+use shaketable_sim::base::digest::digest_of;
 
 use super::Effect;
 use super::sql::{self, has_value};

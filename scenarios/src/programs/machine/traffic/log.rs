@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_reports::traffic::live::Decoded;
-use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::digest::digest_of;
+use shaketable_sim::base::id::NodeId;
 
 use super::Effect;
 use super::conversation::EXCHANGE_ID;

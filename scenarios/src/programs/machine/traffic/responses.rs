@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_sim::id::NodeId;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::conversation::Messages;
 use super::kinds::EXCHANGE;

@@ -1,6 +1,6 @@
 //! The names that Maelstrom nodes use for nodes, clients and services.
 
-use shaketable_sim::id::{ClientId, NodeId};
+use shaketable_sim::base::id::{ClientId, NodeId};
 
 pub(in crate::programs) const N0: &str = "n0";
 

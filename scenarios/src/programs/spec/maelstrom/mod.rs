@@ -3,10 +3,10 @@
 pub(in crate::programs) mod cluster;
 pub(in crate::programs) mod topology;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Ppm;
 use shaketable_sim::param::{Args, ParamError, Raw, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::time::Ppm;
 
 use crate::programs::keys::{MAELSTROM, MAELSTROM_KEYS};
 use cluster::Cluster;

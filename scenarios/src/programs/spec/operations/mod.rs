@@ -9,10 +9,10 @@ pub(in crate::programs) mod select;
 pub(in crate::programs) mod text;
 pub(in crate::programs) mod workloads;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::ParamError;
 use shaketable_sim::plan::ClientPlan;
-use shaketable_sim::time::Span;
 
 use select::{Condition, Selector};
 use text::Text;

@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use shaketable_sim::protocol::internal::{PropertyEvent, PropertyState, Remark, RemarkClass};
-use shaketable_sim::run::Coverage;
+use shaketable_sim::result::Coverage;
+use shaketable_sim::result::properties::{PropertyEvent, PropertyState};
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::python;
 use crate::programs::spec::container::Container;

@@ -4,7 +4,7 @@ mod catalog;
 mod python;
 
 use regex_lite::Regex;
-use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
+use shaketable_sim::result::properties::{PropertyEvent, PropertyKind, PropertyState};
 
 pub(in crate::programs) use catalog::Catalog;
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use Token::{Code, Text};
-use shaketable_sim::protocol::internal::PropertyKind;
+use shaketable_sim::result::properties::PropertyKind;
 
 const MODULE: &str = "assertions";
 

@@ -1,7 +1,7 @@
 //! Masks the values of the user's variables in the output of programs, because results quote it.
 //!
-//! This happens outside the run, so it changes neither a digest nor the match of a log pattern. Only
-//! the names by which faults select tests and requests are masked during it.
+//! This happens outside the run, so it changes neither a digest nor the match of a log pattern.
+//! Only the names by which faults select tests and requests are masked during it.
 
 mod escapes;
 mod patterns;
@@ -12,11 +12,11 @@ use std::ops::Range;
 
 use serde_json::Value;
 use shaketable_containers::compose::MIN_SECRET_BYTES;
-use shaketable_sim::protocol::internal::Symptom;
-use shaketable_sim::run::{Coverage, Indecision, Run, Verdict};
+use shaketable_sim::check::{Indecision, Verdict};
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Coverage, Run, Symptom};
 use shaketable_sim::trace::json;
 
-use crate::registry::AnyService;
 use crate::runtime::cause::Cause;
 use patterns::Pattern;
 

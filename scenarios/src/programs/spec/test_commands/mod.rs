@@ -8,11 +8,11 @@
 pub(in crate::programs) mod operation;
 pub(in crate::programs) mod selection;
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::{Seed, Stream};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::time::Span;
+use shaketable_sim::result::properties::{PropertyEvent, PropertyKind, PropertyState};
 
 use super::program::{Program, intern};
 use super::template::CommandLine;

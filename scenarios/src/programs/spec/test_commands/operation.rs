@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 use shaketable_sim::spec::{Spec, lists};
 
 #[derive(Clone, Debug)]

@@ -3,16 +3,16 @@
 #[cfg(test)]
 pub(super) mod testing;
 
+use shaketable_sim::base::text::first_chars;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Isolation;
-use shaketable_sim::history::{Operation, Outcome};
+use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::node::hosted::final_reads_start;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::final_reads_start;
-use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::text::first_chars;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::spec::history::{Operation, Outcome};
 
 /// Maximum number of characters that a story shows of a result.
 const MAX_SHOWN: usize = 80;
@@ -49,7 +49,7 @@ impl Rules {
         });
         Rules {
             invariants: plan.check.invariants.clone(),
-            isolation: Isolation::of(&plan.check),
+            isolation: plan.check.isolation(),
             budget: Budget { states: plan.check.states, bytes: plan.check.bytes },
             quiet,
             permanent_fault: !plan.checks_beyond_assumptions() && plan.faults.iter().any(|fault| fault.permanent),

@@ -2,12 +2,12 @@
 
 use std::str::FromStr;
 
-use shaketable_sim::history::{History, Moment, Operation, Outcome};
-use shaketable_sim::id::{ClientId, NodeId, OpId};
+use shaketable_sim::base::id::{ClientId, NodeId, OpId};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::spec::history::{History, Moment, Operation, Outcome};
 
 use super::{Checked, Rules};
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use shaketable_sim::base::time::Ppm;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::history::Operation;
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Ppm;
+use shaketable_sim::spec::history::Operation;
 
 use crate::programs::spec::maelstrom::Options;
 use crate::programs::workload::checking::{Checked, require, result, violated};

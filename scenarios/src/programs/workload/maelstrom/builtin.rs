@@ -1,12 +1,12 @@
 //! Adapts the built-in workloads `kv` and `lists`, which are `lin-kv` and `txn-list-append`.
 
-use shaketable_sim::history::{History, Operation};
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::plan::workload::hosted::{FinalRead, HostedWorkload};
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload};
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::any::{self, Any};
+use shaketable_sim::spec::history::{History, Operation};
 use shaketable_sim::spec::kv;
-use shaketable_sim::time::Instant;
 
 use super::small_values::SmallValues;
 use super::{availability, codec};

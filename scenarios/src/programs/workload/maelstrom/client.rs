@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::id::{ClientId, NodeId, RequestId};
-use shaketable_sim::time::Span;
+use shaketable_sim::base::id::{ClientId, NodeId, RequestId};
+use shaketable_sim::base::time::Span;
 
 use super::message::{Message, TIMEOUT, error};
 use super::services::Services;
@@ -87,9 +87,9 @@ impl Agent for Client {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use shaketable_sim::id::OpId;
-    use shaketable_sim::rng::Seed;
-    use shaketable_sim::time::Instant;
+    use shaketable_sim::base::id::OpId;
+    use shaketable_sim::base::rng::Seed;
+    use shaketable_sim::base::time::Instant;
 
     use super::*;
 

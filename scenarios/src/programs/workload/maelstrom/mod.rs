@@ -23,10 +23,10 @@ mod workloads;
 
 use std::sync::Arc;
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::{ProtocolType, Setting};
-use shaketable_sim::run::Verdict;
 
 use super::agent::Agent;
 use super::descriptor;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::text::first_chars;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::text::first_chars;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::message::{Message, SETUP_CLIENT, renumbered, with_id};
 use crate::programs::machine::guest::Guest;

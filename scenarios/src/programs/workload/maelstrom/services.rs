@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::message::{
     KEY_DOES_NOT_EXIST, MALFORMED_REQUEST, Message, NOT_SUPPORTED, PRECONDITION_FAILED, canonical, error,
@@ -141,7 +141,7 @@ impl LastWriteWins {
 mod tests {
     use std::collections::BTreeSet;
 
-    use shaketable_sim::rng::Seed;
+    use shaketable_sim::base::rng::Seed;
 
     use super::*;
 

@@ -3,11 +3,11 @@
 //! The values of a key count from 1, and a new key replaces it after a number of writes. The key
 //! that a generator has picked selects one of the keys that are in use at the time.
 
-use shaketable_sim::history::Operation;
-use shaketable_sim::id::Key;
+use shaketable_sim::base::id::Key;
 use shaketable_sim::param::Value;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::spec::any::{self, Any};
+use shaketable_sim::spec::history::Operation;
 use shaketable_sim::spec::{kv, list, register};
 
 use super::operations::{Maelstrom, Op};

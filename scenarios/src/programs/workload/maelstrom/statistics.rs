@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use shaketable_reports::Statistics;
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Endpoint;
-use shaketable_sim::protocol::Setting;
-use shaketable_sim::run::Run;
-use shaketable_sim::time::Instant;
+use shaketable_sim::base::id::Endpoint;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::protocol::{AnyService, Setting};
+use shaketable_sim::result::Run;
+use shaketable_sim::spec::history::{Operation, Outcome};
 
 use super::operations::{Maelstrom, Op, Ret};
 use crate::programs::spec::maelstrom::Options;
-use crate::registry::AnyService;
 
 /// Returns the statistics of a run, if its nodes use the Maelstrom interface.
 pub(crate) fn statistics(setting: &Setting<'_>, run: &Run<AnyService>) -> Option<Statistics> {

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use Kind::{Broadcast, Echo, GCounter, GSet, Kafka, PnCounter, Registers, UniqueIds};
+use shaketable_sim::base::id::{Key, NodeId, OpId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::history::{History, Operation};
-use shaketable_sim::id::{Key, NodeId, OpId};
 use shaketable_sim::param::{Args, Param};
+use shaketable_sim::plan::workload::Workload;
+use shaketable_sim::plan::workload::hosted::{FinalRead, HostedWorkload};
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::spec::history::{History, Operation};
 use shaketable_sim::spec::register;
-use shaketable_sim::time::Instant;
-use shaketable_sim::workload::Workload;
 
 use super::checks::{self, Rules, result};
 use super::operations::{Maelstrom, Offsets, Op, Ret};
@@ -307,9 +307,9 @@ fn registers(history: &History<Maelstrom>) -> BTreeSet<Key> {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::id::ClientId;
+    use shaketable_sim::base::id::ClientId;
+    use shaketable_sim::base::rng::Seed;
     use shaketable_sim::param::Value;
-    use shaketable_sim::rng::Seed;
 
     use super::super::checks::testing::{at, history, rules};
     use super::*;

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use shaketable_reports::{Contradiction, Judged, Origin, Violation};
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::check::linearizable::Budget;
-use shaketable_sim::history::{History, Operation, Outcome};
 use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::{History, Operation, Outcome};
 
 use super::operations::{Modeled, Op, encode};
 use crate::programs::spec::model_check::ModelCheck;

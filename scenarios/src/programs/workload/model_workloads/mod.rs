@@ -9,17 +9,17 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use shaketable_histories::models;
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::history::{History, Operation, Outcome};
-use shaketable_sim::id::{Key, OpId};
 use shaketable_sim::param::{Args, Param};
-use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload};
+use shaketable_sim::plan::workload::Workload;
+use shaketable_sim::plan::workload::hosted::{FinalRead, HostedWorkload};
 use shaketable_sim::protocol::{ProtocolType, Setting};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
-use shaketable_sim::workload::Workload;
+use shaketable_sim::spec::history::{History, Operation, Outcome};
 
 use super::checking::{Checked, Rules, result};
 use super::node::Codec;

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use shaketable_sim::id::{ClientId, Key};
+use shaketable_sim::base::id::{ClientId, Key};
 use shaketable_sim::spec::{Spec, lists};
 
 use crate::programs::workload::node::Response;

@@ -4,14 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
+use shaketable_sim::base::id::{Key, NodeId};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::history::{History, Operation, Outcome};
-use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::node::hosted::final_reads_start;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::CONVERGENCE;
-use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload, final_reads_start};
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::plan::workload::hosted::{FinalRead, HostedWorkload};
+use shaketable_sim::spec::history::{History, Operation, Outcome};
 
 use super::operations::{self, Modeled, Op};
 use super::{Checker, READS};

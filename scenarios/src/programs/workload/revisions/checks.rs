@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use shaketable_sim::base::id::Key;
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::history::{Operation, Outcome};
-use shaketable_sim::id::Key;
+use shaketable_sim::spec::history::{Operation, Outcome};
 
 use super::{Change, Op, Ret, Store};
 use crate::programs::workload::checking::{Checked, Rules, may_precede, require, result, violated};

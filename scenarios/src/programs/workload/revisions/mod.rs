@@ -12,16 +12,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shaketable_sim::history::History;
-use shaketable_sim::id::{Key, OpId};
+use shaketable_sim::base::id::{Key, OpId};
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, Param};
-use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload};
+use shaketable_sim::plan::workload::Workload;
+use shaketable_sim::plan::workload::hosted::{FinalRead, HostedWorkload};
 use shaketable_sim::protocol::{ProtocolType, Setting};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::spec::history::History;
 use shaketable_sim::spec::{Spec, lists};
-use shaketable_sim::time::Instant;
-use shaketable_sim::workload::Workload;
 
 use super::checking::Rules;
 use super::node::{Codec, Response};

@@ -1,14 +1,14 @@
 //! Finds out whether the test commands of a passing run have run to their end.
 
-use shaketable_sim::history::Outcome;
-use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::{AnyService, Setting};
+use shaketable_sim::result::Run;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::spec::history::Outcome;
 
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::operation::{Commands, Ending};
 use crate::programs::spec::test_commands::{Kind, TestCommand, Tests};
-use crate::registry::AnyService;
 use crate::runtime::Completion;
 
 impl Tests {

@@ -12,10 +12,10 @@ mod protocol;
 mod schedule;
 mod suite;
 
+use shaketable_sim::base::rng::Seed;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::PropertyState;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::result::properties::PropertyState;
 
 use crate::programs::machine::io::Action;
 use crate::programs::spec::program::Program;

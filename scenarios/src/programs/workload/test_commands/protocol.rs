@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shaketable_sim::history::History;
-use shaketable_sim::id::OpId;
-use shaketable_sim::protocol::internal::{CommandSchedule, FinalRead, HostedWorkload, WorkloadType};
-use shaketable_sim::protocol::{ProtocolType, Setting};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::run::Verdict;
-use shaketable_sim::time::Instant;
-use shaketable_sim::workload::{NextRequest, Workload};
+use shaketable_sim::base::id::OpId;
+use shaketable_sim::base::rng::Stream;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::plan::workload::hosted::{CommandSchedule, FinalRead, HostedWorkload};
+use shaketable_sim::plan::workload::{NextRequest, Workload};
+use shaketable_sim::protocol::{ProtocolType, Setting, WorkloadType};
+use shaketable_sim::spec::history::History;
 
 use super::schedule::Schedule;
 use super::suite::SuiteSchedule;

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use shaketable_sim::history::{History, Operation, Outcome};
-use shaketable_sim::id::ClientId;
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
+use shaketable_sim::faults::hosted::Control;
+use shaketable_sim::node::groups::ends_processes;
 use shaketable_sim::param::Value;
+use shaketable_sim::plan::workload::hosted::{CommandSchedule, CommandStep, CommandView};
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::protocol::internal::{CommandSchedule, CommandStep, CommandView, Control};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::spec::history::{History, Operation, Outcome};
 
 use crate::programs::keys::search::{COMMAND_WINDOW, RETEST};
 use crate::programs::spec::program::Program;

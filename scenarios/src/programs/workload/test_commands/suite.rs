@@ -6,12 +6,12 @@
 
 use std::sync::Arc;
 
-use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::ClientId;
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::plan::workload::hosted::{CommandSchedule, CommandStep, CommandView};
 use shaketable_sim::protocol::Setting;
-use shaketable_sim::protocol::internal::{CommandSchedule, CommandStep, CommandView};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::spec::history::{History, Outcome};
 
 use crate::programs::keys::search::SUITE_AS_LOAD;
 use crate::programs::spec::program::Program;

@@ -3,10 +3,10 @@
 //! Services have no leader and no quorum to aim at. Their bugs are in work that spans several of
 //! them, and in the code that retries and reconnects.
 
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::faults::trigger::{Occasion, Phase, Trigger};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::{Instant, Span};
 
 use super::builder::{Builder, Choice, ONLY_PROCESSES, STOPS, with_delay};
 use crate::runtime::Driver;

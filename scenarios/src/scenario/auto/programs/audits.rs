@@ -4,8 +4,8 @@
 //! nodes, and keeps the former leader away, so that the others must recover from their own disks.
 //! Clients read all data back after every restart. The scenario must allow each of these faults.
 
+use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::time::Span;
 
 use super::builder::{Builder, Choice, planned};
 use super::earliest;

@@ -1,11 +1,11 @@
 //! Derives branches: runs that equal another one up to an event.
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Value;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::{Instant, Span};
 
 use super::builder::Builder;
 use super::{AT_ONCE, earliest};

@@ -1,13 +1,13 @@
 //! Samples single faults that a scenario allows, and collects them.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::{Delay, Stream};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
-use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
-use shaketable_sim::rng::{Delay, Stream};
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::plan::swarm::FaultModel;
 
 use crate::programs::keys::search::has_crash_sites;
 use crate::scenario::Scenario;

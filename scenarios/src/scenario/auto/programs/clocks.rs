@@ -1,7 +1,7 @@
 //! Steps of the wall clock, and the restarts that make them matter.
 
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::Value;
-use shaketable_sim::time::{Instant, Span};
 
 use super::builder::{Builder, STOPS, is_restart, planned};
 use super::earliest;

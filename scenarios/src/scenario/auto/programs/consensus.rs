@@ -1,11 +1,11 @@
 //! The faults and the load that only a consensus group gets: membership changes, late members and
 //! large values.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::Span;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::Remark;
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::time::Span;
+use shaketable_sim::result::remark::Remark;
 
 use super::builder::{Builder, STOPS};
 use crate::programs::keys::operations::set_value_size;

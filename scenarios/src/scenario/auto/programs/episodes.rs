@@ -1,11 +1,12 @@
 //! The episodes that any program can meet. Each takes its start, and returns its length.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::CrashPoint;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{CrashPoint, CrashSite};
-use shaketable_sim::rng::Delay;
-use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::plan::swarm::FaultModel;
+use shaketable_sim::result::CrashSite;
 
 use super::builder::{Builder, Choice, ONLY_PROCESSES, STALLS, STOPS, after, planned, with_delay};
 use crate::scenario::auto::disruption::{Disruptions, fault};

@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use shaketable_sim::history::Outcome;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Span;
+use shaketable_sim::spec::history::Outcome;
 
 use super::builder::{after, planned};
 use crate::guard;
-use crate::registry::AnyService;
 use crate::runtime::Driver;
 use crate::runtime::executions::{Purpose, cost_of};
 use crate::scenario::Scenario;

@@ -28,16 +28,16 @@ mod requests;
 mod shapes;
 mod trials;
 
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::base::id::{Endpoint, NodeId};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::{Endpoint, NodeId};
+use shaketable_sim::node::groups::FAULT_CLASSES;
 use shaketable_sim::param::Value;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::plan::Heal;
-use shaketable_sim::protocol::groups::FAULT_CLASSES;
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::{Instant, Span};
 
 use super::disruption::loses_disk;
 use super::sample::percent;

@@ -4,11 +4,11 @@
 //! its site. The trials of frequent sites take turns. Those of rare sites wait throughout the run.
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::facts::Role;
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::node::Role;
-use shaketable_sim::protocol::internal::CrashSite;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::result::CrashSite;
 
 use super::builder::after;
 use super::trials::{DOWNTIME, ERROR_TO_STOP, SiteFault, SiteTrial};

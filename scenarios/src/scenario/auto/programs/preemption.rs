@@ -1,8 +1,8 @@
 //! Stalls of threads between their system calls.
 
-use shaketable_sim::rng::Delay;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::{Instant, Span};
 
 use super::builder::{Builder, is_restart, planned, with_delay};
 use super::earliest;

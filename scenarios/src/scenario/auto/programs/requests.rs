@@ -1,7 +1,7 @@
 //! The runs that lose the responses to writes, or that send two requests at once.
 
+use shaketable_sim::base::id::{ClientId, NodeId};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::{ClientId, NodeId};
 use shaketable_sim::param::Value;
 
 use super::builder::planned;

@@ -3,9 +3,9 @@
 //! Consecutive seeds cover the four shapes evenly, so that even a short hunt has each. The shares
 //! and durations were tuned on the benchmark of defects. Saved cases do not depend on them.
 
-use shaketable_sim::protocol::internal::PropertyEvent;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
+use shaketable_sim::result::properties::PropertyEvent;
 
 use super::applications::CONNECTION_FAULTS;
 use super::builder::{Builder, STOPS};

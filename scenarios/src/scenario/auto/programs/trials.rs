@@ -2,10 +2,10 @@
 //! one of them. Alone, a trial repeats the listing up to its visit; `packs` combines many.
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Value;
-use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_verdicts::classes::Classes;
 
 use super::audits::Audit;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use shaketable_reports::Side;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 
 use super::pages::capitalized;
 use super::*;

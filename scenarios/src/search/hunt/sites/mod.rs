@@ -18,9 +18,9 @@ mod trial;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::CrashSiteResults;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::SiteVisit;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::result::SiteVisit;
 use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{List, State};
 

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::faults::DiskTrouble;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{CrashSite, SiteKind, SiteVisit};
-use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::result::{CrashSite, SiteKind, SiteVisit};
 
 use crate::scenario::Scenario;
 use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};

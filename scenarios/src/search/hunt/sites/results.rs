@@ -1,16 +1,16 @@
 //! Judges the trials of a run, and adds the sites of its recoveries.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::InjectedFault;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::protocol::internal::{SiteKind, SiteVisit};
-use shaketable_sim::run::{Run, Verdict};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::node::groups::ends_processes;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Run, SiteKind, SiteVisit};
 use shaketable_verdicts::trials::{Observation, State};
 
 use super::plan::{Listing, Stage, is_send, recovery_name, site_name};
 use super::{SitePass, Trial};
-use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::auto::{OPERATOR_COMMAND, Pack, SiteAim, SiteFault, SiteTrial, Slot};
 use crate::search::hunt::origin::SiteRun;

@@ -1,7 +1,7 @@
 //! Tests of the plan of a pass, on made-up listings.
 
-use shaketable_sim::protocol::internal::{CrashSite, SiteKind};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::result::{CrashSite, SiteKind};
 
 use super::*;
 use crate::scenario::files::read;

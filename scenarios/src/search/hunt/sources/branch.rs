@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 
 use super::{Counted, Source, Sources};
 use crate::scenario::Scenario;

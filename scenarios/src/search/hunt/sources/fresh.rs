@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 use shaketable_verdicts::classes::Classes;
 
 use super::{Counted, Source, Sources, branch};

@@ -4,15 +4,15 @@
 use std::borrow::Cow;
 
 use shaketable_reports::Unreached;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::{Abort, Verdict};
+use shaketable_sim::result::Diagnosis;
 
 use super::fresh::Fresh;
 use super::{Counted, Repeat, Request, Source, Sources};
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
-use crate::registry::{Abort, Diagnosis};
 use crate::runtime::Cancelled;
 use crate::scenario::Scenario;
 use crate::scenario::auto::PAIRED_FAULTS;

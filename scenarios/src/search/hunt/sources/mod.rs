@@ -12,8 +12,10 @@ mod turns;
 use std::borrow::Cow;
 
 use shaketable_reports::Unreached;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::{Diagnosis, Run};
 
 use super::Options;
 use super::origin::RunOrigin;
@@ -24,7 +26,6 @@ use super::state::Lane;
 use super::trial_result::TrialRun;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
-use crate::registry::{AnyService, Diagnosis};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::fault_classes::classes_in;

@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use shaketable_sim::rng::Seed;
+use shaketable_sim::base::rng::Seed;
 
 use super::{Counted, Source, Sources, list_seed};
 use crate::scenario::Scenario;

@@ -83,7 +83,7 @@ impl Cover {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng::Seed;
+    use crate::base::rng::Seed;
 
     #[test]
     fn it_finds_what_counting_one_by_one_finds() {

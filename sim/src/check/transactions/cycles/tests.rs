@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use self::scale::{sample, scaled};
 use super::*;
+use crate::base::rng::{Seed, Stream};
 use crate::check::transactions::graph::Edge;
 use crate::check::transactions::level::Level;
 use crate::check::transactions::prepare::Prepared;
 use crate::check::transactions::{ListOp, Outcome, Process, Transaction, TransactionId};
-use crate::rng::{Seed, Stream};
 
 /// A graph, and the same without relays.
 struct Both {

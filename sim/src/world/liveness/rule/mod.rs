@@ -6,9 +6,9 @@ mod tests;
 
 use std::fmt;
 
-use crate::id::{ClientId, NodeId};
-use crate::time::{Instant, Span};
-use crate::wait::Waiter;
+use crate::base::id::{ClientId, NodeId};
+use crate::base::time::{Instant, Span};
+use crate::result::wait::Waiter;
 
 /// Something that can wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 use shaketable_verdicts::suite::Status;
 
 use super::super::hooks::PREFIX;

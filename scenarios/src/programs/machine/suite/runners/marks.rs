@@ -8,7 +8,7 @@ use std::mem::{replace, take};
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 use shaketable_verdicts::suite::{Status, Test};
 
 use super::{MAX_TESTS, Reader, SECTION_ENDS, first_group, keep, patterns};

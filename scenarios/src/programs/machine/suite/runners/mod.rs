@@ -5,7 +5,8 @@
 //! `marks` reads the runners that print one character for each test, and `early` those that
 //! report late.
 //!
-//! A test with a failed attempt has failed. The hooks disable retries, but some commands evade them.
+//! A test with a failed attempt has failed. The hooks disable retries, but some commands evade
+//! them.
 
 mod early;
 mod marks;
@@ -15,7 +16,7 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 use shaketable_guest::SCENARIO;
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 use shaketable_verdicts::suite::Status;
 
 use crate::programs::spec::program::Program;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::call::Call;
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::check::set::{Action, Lost, check_durable};
-use shaketable_sim::history::Outcome;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::spec::history::Outcome;
 
 use super::{Checked, Entry, Quiet, Rules, end, inconclusive, may_precede, require, result, violated};
 use crate::programs::workload::maelstrom::operations::{Op, Ret};

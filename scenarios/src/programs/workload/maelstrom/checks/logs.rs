@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use shaketable_sim::base::id::Key;
 use shaketable_sim::check::call::{Call, Unwritten};
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::check::log::{self, Kind};
-use shaketable_sim::history::Outcome;
-use shaketable_sim::id::Key;
+use shaketable_sim::spec::history::Outcome;
 
 use super::{Checked, Entry, Rules, may_precede, require, result, violated};
 use crate::programs::workload::maelstrom::operations::{Op, Ret};

@@ -5,7 +5,7 @@ mod logs;
 mod replies;
 mod transactions;
 
-use shaketable_sim::history::Operation;
+use shaketable_sim::spec::history::Operation;
 
 use super::operations::Maelstrom;
 use crate::programs::workload::checking::{

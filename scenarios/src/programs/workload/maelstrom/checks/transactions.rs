@@ -1,11 +1,11 @@
 //! The check of `txn-rw-register`: the isolation of transactions on registers.
 
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::check::transactions::{
     self, Assumptions, Checkable, Decision, Key, Names, Process, RegisterOp, Transaction, TransactionId, Value,
 };
-use shaketable_sim::history::Outcome;
-use shaketable_sim::id::ClientId;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::spec::history::Outcome;
 use shaketable_sim::spec::register;
 
 use super::{Checked, Entry, Rules, inconclusive, require, result, violation};

@@ -1,6 +1,6 @@
 //! The conditions that age or degrade a system, and the restarts that expose their damage.
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::OUTAGE;
 use super::faults::KILL;

@@ -1,6 +1,6 @@
 //! The faults of a whole stack of services: its restart, its addresses and its shared clock.
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::conditions::DOWNTIME;
 use super::faults::new_address;

@@ -1,9 +1,9 @@
 //! The faults of the longer patterns. A function adds none if the essential one is ruled out.
 
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::Span;
 
 use super::{OUTAGE, SHORT_OUTAGE};
 use crate::runtime::Driver;

@@ -1,12 +1,12 @@
 //! The list of a hunt's patterns, in the order of their estimated cost.
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::groups::ends_processes;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Span;
+use shaketable_sim::node::groups::ends_processes;
 use shaketable_verdicts::classes::Classes;
 
 use super::faults::IDLE_PERIOD;

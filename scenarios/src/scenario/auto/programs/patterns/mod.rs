@@ -15,11 +15,11 @@ mod targets;
 use std::mem::{replace, take};
 use std::ops::Range;
 
+use shaketable_sim::base::rng::{Delay, Seed};
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::trigger::{State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::Value;
-use shaketable_sim::rng::{Delay, Seed};
-use shaketable_sim::time::{Instant, Span};
 use shaketable_verdicts::classes::Classes;
 
 use super::builder::Builder;

@@ -1,8 +1,8 @@
 //! Each kind of fault in its shortest useful form, so that several fit into one run.
 
+use shaketable_sim::base::rng::Delay;
+use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::rng::Delay;
-use shaketable_sim::time::{Instant, Span};
 
 use super::faults::{KILL, PAUSE, STALLS};
 use crate::programs::keys::search::BETWEEN_READINGS;

@@ -4,7 +4,7 @@
 //! and the power loss. A hunt's list has each combination once and rotates its target, and random
 //! runs sample the other targets.
 
-use shaketable_sim::time::Span;
+use shaketable_sim::base::time::Span;
 
 use super::conditions::AddFaults;
 use super::targets::Targets::{self, *};

@@ -1,8 +1,8 @@
 //! The nodes and roles to which a pattern applies.
 
-use shaketable_sim::id::NodeId;
+use shaketable_sim::base::id::NodeId;
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::param::Value;
-use shaketable_sim::sort::CompactSort;
 
 use crate::programs::keys::EXPENDABLE;
 use crate::programs::keys::search::test_key;

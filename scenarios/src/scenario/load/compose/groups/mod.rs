@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use shaketable_containers::compose::{
     Command, Condition, Exemption, Healthcheck, Mount, MountSource, Restart, RestartPolicy, Service, Spanned,
 };
-use shaketable_sim::faults::target::Target;
+use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind, suggest};
 
 use super::secrets::insert_references;

@@ -1,0 +1,69 @@
+//! Convergence of unmodified programs, which expose no state: at rest, every node must return the
+//! same value for a key.
+
+use shaketable_sim::base::id::Key;
+use shaketable_sim::base::sorted::Map;
+use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::linearizable::describe_operation;
+use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::node::hosted::final_reads_start;
+use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::guarantee::EVENTUAL;
+use shaketable_sim::protocol::{AnyService, Ret};
+use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::history::{History, Operation, Outcome};
+
+/// The workloads that have a read of one key.
+pub const WORKLOADS: [&str; 4] = ["kv", "register", "counter", "list"];
+
+/// Returns why a plan leaves no quiet time before the final reads. A script has its own reads.
+pub fn obstacle(plan: &Plan, scripted: bool) -> Option<String> {
+    if scripted && plan.heal.is_some() {
+        return None;
+    }
+    plan.convergence_obstacle().or_else(|| {
+        let (heal, start) = (plan.heal?, final_reads_start(plan));
+        let needed = heal.at.max(plan.clients.until()?) + heal.within;
+        (start <= needed)
+            .then(|| format!("the final reads start at {start}, but nodes have until {needed} to converge"))
+    })
+}
+
+/// Compares the reads that were invoked at least `within` after the heal and the last update.
+pub(super) fn check(history: &History<AnyService>, plan: &Plan) -> Verdict {
+    let Some(heal) = plan.heal.filter(|_| obstacle(plan, plan.clients.script.is_some()).is_none()) else {
+        return Verdict::Pass; // The scenario reports the level as not checked.
+    };
+    let end = |operation: &Operation<AnyService>| match &operation.outcome {
+        Outcome::Ok { returned, .. } => returned.at,
+        Outcome::Failed => operation.invoked.at,
+        Outcome::Unknown => operation.invoked.at + plan.clients.give_up,
+    };
+    let updates = history.iter().filter(|operation| !AnyService::is_read(&operation.op));
+    let quiet: Instant = updates.map(end).fold(heal.at, Ord::max);
+    let (mut first, mut compared) = (Map::<Key, (&Operation<AnyService>, &Ret)>::new(), false);
+    for read in history.iter().filter(|read| read.invoked.at >= quiet + heal.within) {
+        let (Outcome::Ok { ret, .. }, key) = (&read.outcome, AnyService::key(&read.op)) else { continue };
+        match first.get(&key) {
+            None => drop(first.insert(key, (read, ret))),
+            Some(&(other, expected)) if expected == ret => compared |= other.node != read.node,
+            Some(_) if !plan.checks_beyond_assumptions() && plan.faults.iter().any(|fault| fault.permanent) => {
+                let why = "the nodes did not converge, but a permanent fault may have prevented that";
+                return Verdict::AssumptionExceeded(why.to_owned());
+            }
+            Some(&(other, _)) => {
+                let mut story = vec![format!("reads of {key} differ, although faults and updates ended at {quiet}")];
+                story.extend([other, read].map(|read| format!("{}   at {}", describe_operation(read), read.node)));
+                let violation = Violation::new("consistency", EVENTUAL, end(read).max(end(other)), story);
+                return Verdict::Violation(Violation { about: vec![other.id, read.id], ..violation });
+            }
+        }
+    }
+    match compared {
+        true => Verdict::Pass,
+        false => Verdict::inconclusive(format!(
+            "convergence was not checked: no key was read at two nodes after {}; increase `duration`",
+            quiet + heal.within
+        )),
+    }
+}

@@ -1,0 +1,16 @@
+//! What nodes declare about themselves, and the commands that operators give them.
+//! Checks, faults and traces are written against these, and know no protocol.
+
+mod command;
+mod consensus;
+mod members;
+mod milestone;
+mod observation;
+pub mod view;
+
+pub use command::Command;
+pub(crate) use command::{ABORTED_CHANGE, CHANGED_MEMBERS, IGNORED_COMMAND};
+pub use consensus::{ConsensusChecks, Enforcement};
+pub use members::{Cluster, VoterSet};
+pub use milestone::{CrashPoint, Milestone};
+pub use observation::{Observation, Role};

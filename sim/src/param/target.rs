@@ -1,0 +1,399 @@
+//! The targets of faults: nodes and clients by name, by role or at random.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::base::id::{ClientId, Endpoint, NodeId};
+use crate::base::rng::Stream;
+use crate::base::sort::CompactSort;
+use crate::facts::{Observation, Role};
+
+/// Nodes or clients, as a scenario file names them. They are resolved when the fault is injected.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Target {
+    /// This node: `n1`.
+    Node(NodeId),
+    /// This client: `c1`.
+    Client(ClientId),
+    /// The node that leads, of the highest epoch if several think so. Nothing matches if no node
+    /// does.
+    Leader,
+    /// Any one node that is up and does not lead.
+    Follower,
+    /// Any one node that is up.
+    Random,
+    /// Random nodes whose removal leaves a majority: at least one, fewer than half.
+    Minority,
+    /// Random nodes that are a majority.
+    Majority,
+    /// Any number of random nodes, at least one.
+    Subset,
+    /// All nodes.
+    All,
+    /// All clients.
+    Clients,
+    /// All nodes but these.
+    Not(Box<Target>),
+    /// All of these together.
+    Each(Vec<Target>),
+    /// The node that the fault's trigger is about.
+    Trigger,
+    /// The sender of the message that triggered the fault.
+    Sender,
+}
+
+/// The words for targets, each with its meaning. `n1` and `c1` stand for any node and client.
+pub const WORDS: &[(&str, &str)] = &[
+    ("n1", "the node with that number"),
+    ("c1", "the client with that number"),
+    ("leader", "the leader; if several nodes claim leadership, the one with the highest epoch"),
+    ("follower", "a random running node that is not a leader"),
+    ("random", "a random running node"),
+    ("minority", "random nodes: at least one, fewer than half"),
+    ("majority", "random nodes: more than half"),
+    ("some", "random nodes: any number, at least one"),
+    ("all", "all nodes"),
+    ("clients", "all clients"),
+    (
+        "it",
+        "the node that triggered the fault by entering a state, reaching a milestone, or being the receiver of a \
+         message",
+    ),
+    ("trigger", "an alias of `it`"),
+    ("sender", "the sender of the message that triggered the fault"),
+    ("not(…)", "all nodes except the given ones"),
+];
+
+/// The view of the cluster that a fault's planner gets.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ClusterView<'a> {
+    /// Every node, in order.
+    pub nodes: &'a [NodeView],
+    /// Number of clients.
+    pub clients: usize,
+    /// The subject of the fault's trigger.
+    pub subject: Subject,
+}
+
+/// The subject of a trigger when it fired.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Subject {
+    /// The node that has reached the state or the milestone; of a message, its receiver.
+    pub it: Option<Endpoint>,
+    /// Of a message, its sender.
+    pub sender: Option<Endpoint>,
+}
+
+/// A node, as a fault's planner sees it.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct NodeView {
+    /// Whether its process runs. A paused process counts as running.
+    pub up: bool,
+    /// Whether it is paused.
+    pub paused: bool,
+    /// Whether its disk was wiped or damaged, so that it may have forgotten what others rely on.
+    pub doubtful: bool,
+    /// The node as it was observed after it last acted.
+    pub observation: Observation,
+}
+
+impl ClusterView<'_> {
+    /// Returns the node that leads, of the highest epoch if several think so.
+    pub fn leader(&self) -> Option<NodeId> {
+        let leads = |node: &NodeId| {
+            let view = &self.nodes[node.index()];
+            view.up && view.observation.role == Role::Leader
+        };
+        NodeId::all(self.nodes.len()).filter(leads).max_by_key(|node| self.nodes[node.index()].observation.epoch)
+    }
+
+    /// Returns the nodes that are down, paused, or not to be trusted.
+    pub fn troubled(&self) -> impl Iterator<Item = NodeId> {
+        let troubled = |view: &NodeView| !view.up || view.paused || view.doubtful;
+        NodeId::all(self.nodes.len()).filter(move |node| troubled(&self.nodes[node.index()]))
+    }
+
+    fn up(&self) -> Vec<NodeId> {
+        NodeId::all(self.nodes.len()).filter(|node| self.nodes[node.index()].up).collect()
+    }
+}
+
+impl Target {
+    /// Returns the maximum number of nodes that this may match, or `None` if that depends on the
+    /// cluster.
+    pub(crate) fn most(&self) -> Option<usize> {
+        match self {
+            Target::Client(_) | Target::Clients => Some(0),
+            Target::Node(_) | Target::Leader | Target::Follower | Target::Random | Target::Trigger | Target::Sender => {
+                Some(1)
+            }
+            Target::Minority | Target::Majority | Target::Subset | Target::All | Target::Not(_) => None,
+            Target::Each(targets) => targets.iter().map(Target::most).sum(),
+        }
+    }
+
+    /// Resolves the target. The result is empty if nothing matches. Each endpoint occurs once,
+    /// nodes first, in order.
+    pub fn resolve(&self, view: &ClusterView<'_>, rng: &mut Stream) -> Vec<Endpoint> {
+        let count = view.nodes.len();
+        let mut chosen: Vec<Endpoint> = match self {
+            Target::Node(node) => vec![Endpoint::Node(*node)],
+            Target::Client(client) => vec![Endpoint::Client(*client)],
+            Target::Leader => view.leader().map(Endpoint::Node).into_iter().collect(),
+            Target::Follower => {
+                let leader = view.leader();
+                let followers: Vec<NodeId> = view.up().into_iter().filter(|&node| Some(node) != leader).collect();
+                rng.pick(&followers).copied().map(Endpoint::Node).into_iter().collect()
+            }
+            Target::Random => rng.pick(&view.up()).copied().map(Endpoint::Node).into_iter().collect(),
+            Target::Minority => some_nodes(count, 1, (count.max(2) - 1) / 2, rng),
+            Target::Majority => some_nodes(count, count / 2 + 1, count.max(2) - 1, rng),
+            Target::Subset => some_nodes(count, 1, count, rng),
+            Target::All => NodeId::all(count).map(Endpoint::Node).collect(),
+            Target::Clients => (0..view.clients).map(|index| Endpoint::Client(ClientId::at(index))).collect(),
+            Target::Trigger => view.subject.it.into_iter().collect(),
+            Target::Sender => view.subject.sender.into_iter().collect(),
+            Target::Not(inner) => {
+                let without = inner.resolve(view, rng);
+                if without.is_empty() {
+                    return Vec::new(); // Without a leader, `not(leader)` matches nothing, not everything.
+                }
+                NodeId::all(count).map(Endpoint::Node).filter(|node| !without.contains(node)).collect()
+            }
+            Target::Each(targets) => targets.iter().flat_map(|target| target.resolve(view, rng)).collect(),
+        };
+        chosen.compact_sort();
+        chosen.dedup();
+        chosen
+    }
+
+    /// Resolves the target as [`resolve`](Target::resolve) does, but returns nodes only.
+    pub fn resolve_nodes(&self, view: &ClusterView<'_>, rng: &mut Stream) -> Vec<NodeId> {
+        let node = |endpoint| match endpoint {
+            Endpoint::Node(node) => Some(node),
+            Endpoint::Client(_) => None,
+        };
+        self.resolve(view, rng).into_iter().filter_map(node).collect()
+    }
+
+    /// Returns whether this may match an endpoint. A random target may match every node that it can
+    /// choose.
+    pub fn includes(&self, end: Endpoint, view: &ClusterView<'_>) -> bool {
+        let Endpoint::Node(node) = end else {
+            return match self {
+                Target::Client(client) => end == Endpoint::Client(*client),
+                Target::Clients => true,
+                Target::Each(targets) => targets.iter().any(|target| target.includes(end, view)),
+                _ => false,
+            };
+        };
+        match self {
+            Target::Node(named) => *named == node,
+            Target::Client(_) | Target::Clients => false,
+            Target::Leader => view.leader() == Some(node),
+            Target::Follower => view.leader() != Some(node),
+            Target::Random | Target::Minority | Target::Majority | Target::Subset | Target::All => true,
+            Target::Not(inner) => !inner.includes(end, view),
+            Target::Each(targets) => targets.iter().any(|target| target.includes(end, view)),
+            Target::Trigger => view.subject.it == Some(end),
+            Target::Sender => view.subject.sender == Some(end),
+        }
+    }
+
+    /// Creates a target for exactly these endpoints, by name.
+    pub fn exactly(endpoints: &[Endpoint]) -> Target {
+        let one = |endpoint: &Endpoint| match *endpoint {
+            Endpoint::Node(node) => Target::Node(node),
+            Endpoint::Client(client) => Target::Client(client),
+        };
+        match endpoints {
+            [endpoint] => one(endpoint),
+            many => Target::Each(many.iter().map(one).collect()),
+        }
+    }
+
+    /// Returns the endpoints that this matches, if they are known without a running cluster.
+    pub fn named(&self) -> Option<Vec<Endpoint>> {
+        let mut endpoints = Vec::with_capacity(if let Target::Each(targets) = self { targets.len() } else { 1 });
+        self.collect_named(&mut endpoints).map(|()| endpoints)
+    }
+
+    fn collect_named(&self, endpoints: &mut Vec<Endpoint>) -> Option<()> {
+        match self {
+            Target::Node(node) => endpoints.push(Endpoint::Node(*node)),
+            Target::Client(client) => endpoints.push(Endpoint::Client(*client)),
+            Target::Each(targets) => targets.iter().try_for_each(|target| target.collect_named(endpoints))?,
+            _ => return None,
+        }
+        Some(())
+    }
+
+    /// Returns whether clients occur anywhere in this.
+    pub fn speaks_of_clients(&self) -> bool {
+        match self {
+            Target::Client(_) | Target::Clients => true,
+            Target::Not(inner) => inner.speaks_of_clients(),
+            Target::Each(targets) => targets.iter().any(Target::speaks_of_clients),
+            _ => false,
+        }
+    }
+
+    /// Returns whether the subject of a trigger occurs anywhere in this.
+    pub fn speaks_of_trigger(&self) -> bool {
+        match self {
+            Target::Trigger | Target::Sender => true,
+            Target::Not(inner) => inner.speaks_of_trigger(),
+            Target::Each(targets) => targets.iter().any(Target::speaks_of_trigger),
+            _ => false,
+        }
+    }
+
+    /// Returns every endpoint that is mentioned by name anywhere in this.
+    pub fn mentions(&self) -> Vec<Endpoint> {
+        match self {
+            Target::Not(inner) => inner.mentions(),
+            Target::Each(targets) => targets.iter().flat_map(Target::mentions).collect(),
+            other => other.named().unwrap_or_default(),
+        }
+    }
+}
+
+/// Returns whether any of these names occurs in a valid target.
+pub(crate) fn own_names(text: &str, own: &[&str]) -> bool {
+    let mut found = false;
+    let mut look = |word: &str| own.contains(&word).then(|| found = true).map(|()| Target::Subset);
+    // Errors are reported where the target itself is read.
+    let _ = Target::read(text, &mut look);
+    found
+}
+
+fn some_nodes(count: usize, least: usize, most: usize, rng: &mut Stream) -> Vec<Endpoint> {
+    let mut nodes: Vec<Endpoint> = NodeId::all(count).map(Endpoint::Node).collect();
+    rng.shuffle(&mut nodes);
+    nodes.truncate(rng.between(least as u64, most.max(least) as u64) as usize);
+    nodes
+}
+
+/// The error for a word that names no target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnknownTarget(
+    /// The word.
+    pub String,
+);
+
+impl FromStr for Target {
+    type Err = UnknownTarget;
+
+    /// Reads one of the [`WORDS`]. `not(…)` may hold a list separated by commas, but no other
+    /// `not(…)`.
+    ///
+    /// # Errors
+    /// If it is none of them.
+    fn from_str(text: &str) -> Result<Target, UnknownTarget> {
+        Target::read(text, &mut |_| None)
+    }
+}
+
+impl Target {
+    /// Reads a target as [`from_str`](Target::from_str) does, with further words: those for which
+    /// `own` returns a target.
+    ///
+    /// # Errors
+    /// If a word has no meaning: returns the word.
+    pub fn read(text: &str, own: &mut dyn FnMut(&str) -> Option<Target>) -> Result<Target, UnknownTarget> {
+        let mut one_word = |text: &str| own(text.trim()).map_or_else(|| one_word(text), Ok);
+        let Some(inner) = text.trim().strip_prefix("not(").and_then(|rest| rest.strip_suffix(')')) else {
+            return one_word(text);
+        };
+        let targets = inner.split(',').map(one_word).collect::<Result<Vec<Target>, _>>()?;
+        Ok(Target::Not(Box::new(match <[Target; 1]>::try_from(targets) {
+            Ok([one]) => one,
+            Err(many) => Target::Each(many),
+        })))
+    }
+}
+
+fn one_word(text: &str) -> Result<Target, UnknownTarget> {
+    let text = text.trim();
+    Ok(match text {
+        "leader" => Target::Leader,
+        "follower" => Target::Follower,
+        "random" => Target::Random,
+        "minority" => Target::Minority,
+        "majority" => Target::Majority,
+        "some" => Target::Subset,
+        "all" => Target::All,
+        "clients" => Target::Clients,
+        "it" | "trigger" => Target::Trigger,
+        "sender" => Target::Sender,
+        _ => match (text.parse(), text.parse()) {
+            (Ok(node), _) => Target::Node(node),
+            (_, Ok(client)) => Target::Client(client),
+            _ => return Err(UnknownTarget(text.to_owned())),
+        },
+    })
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Target::Node(node) => node.fmt(f),
+            Target::Client(client) => client.fmt(f),
+            Target::Leader => f.write_str("leader"),
+            Target::Follower => f.write_str("follower"),
+            Target::Random => f.write_str("random"),
+            Target::Minority => f.write_str("minority"),
+            Target::Majority => f.write_str("majority"),
+            Target::Subset => f.write_str("some"),
+            Target::All => f.write_str("all"),
+            Target::Clients => f.write_str("clients"),
+            Target::Trigger => f.write_str("it"),
+            Target::Sender => f.write_str("sender"),
+            Target::Not(inner) => write!(f, "not({inner})"),
+            Target::Each(targets) => {
+                for (place, target) in targets.iter().enumerate() {
+                    write!(f, "{}{target}", if place == 0 { "" } else { "," })?;
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn targets_are_written_as_they_are_read() {
+        for text in ["n1", "c12", "leader", "minority", "some", "clients", "it", "sender", "not(leader)", "not(n1,n2)"]
+        {
+            assert_eq!(text.parse::<Target>().expect("a target").to_string(), text);
+        }
+        assert_eq!(" not( n2 , leader ) ".parse::<Target>().expect("a target").to_string(), "not(n2,leader)");
+    }
+
+    #[test]
+    fn a_list_has_named_endpoints_only_if_all_its_targets_are_names() {
+        let (node, client) = (NodeId::at(1), ClientId::at(0));
+        let list = |last| Target::Each(vec![Target::Client(client), Target::Each(vec![last])]);
+        assert_eq!(list(Target::Node(node)).named(), Some(vec![Endpoint::Client(client), Endpoint::Node(node)]));
+        assert_eq!(list(Target::Leader).named(), None);
+    }
+
+    #[test]
+    fn what_is_no_target_is_named() {
+        for text in ["", "n0", "n+1", "n", "n65535", "boss", "n1,n2", "not()", "not(not(n1))", "not(n1"] {
+            assert!(text.parse::<Target>().is_err(), "{text} was read as a target");
+        }
+        assert_eq!("not(n1, boss)".parse::<Target>(), Err(UnknownTarget("boss".to_owned())));
+    }
+
+    #[test]
+    fn a_double_negation_of_any_depth_is_refused_without_recursion() {
+        let deep = format!("{}n1{}", "not(".repeat(100_000), ")".repeat(100_000));
+        assert!(deep.parse::<Target>().is_err());
+    }
+}

@@ -1,0 +1,98 @@
+//! Bounds on figures, such as `lag <= 10` for every run, or `failover <= 500ms in 99%` for a share.
+
+use std::fmt;
+
+use super::figure::{Figure, Invalid, Unit};
+use crate::base::time::{Ppm, Span};
+use crate::plan::Plan;
+
+/// A bound on a figure.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Bound {
+    /// The bounded figure.
+    pub figure: Figure,
+    pub(crate) is_upper: bool,
+    pub(crate) limit: u64,
+    /// The share of the seeds that must meet it. `None` if every run must.
+    pub share: Option<Ppm>,
+    pub(crate) origin: Origin,
+    /// The bound as it was written.
+    pub(crate) text: String,
+}
+
+/// The key that states a bound. Each has a signature and an explanation of its own.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    MaxOutage,
+    /// With the key of the percentile.
+    MaxLatency(&'static str),
+    Bounds,
+}
+
+impl Bound {
+    /// Returns the figure of a line of `bounds`, even if the rest is invalid.
+    pub fn figure_of(text: &str) -> Option<Figure> {
+        text.split_once(['<', '>', '≤', '≥']).map(|(figure, _)| Figure::read(figure))
+    }
+
+    /// Reads a line of `bounds`.
+    ///
+    /// # Errors
+    /// If it does not have the form of a bound. The figure is not validated.
+    pub fn read(text: &str) -> Result<Bound, Invalid> {
+        let invalid = |message: String, help: &str| Invalid { message, help: help.to_owned() };
+        let split = |(sign, is_upper)| text.split_once(sign).map(|(figure, rest)| (figure, is_upper, rest));
+        let Some((figure, is_upper, rest)) =
+            [("<=", true), ("≤", true), (">=", false), ("≥", false)].into_iter().find_map(split)
+        else {
+            let help = "write a bound such as `failover <= 500ms`, `succeeded >= 99.9%`, or `failover <= 500ms in 99%`";
+            return Err(invalid("a bound needs `<=` or `>=`".to_owned(), help));
+        };
+        let (limit, share) = rest.split_once(" in ").map_or((rest, None), |(limit, share)| (limit, Some(share.trim())));
+        let (figure, limit) = (Figure::read(figure), limit.trim());
+        let (value, example) = match figure.unit() {
+            Unit::Nanoseconds => (limit.parse().ok().map(Span::as_nanos), "write a time, such as `500ms`"),
+            Unit::Ppm => (limit.parse().ok().map(|share: Ppm| share.parts().into()), "write a share, such as `99.9%`"),
+            Unit::Thousandths => (thousandths(limit), "write a number with at most three decimals"),
+            Unit::Count => (limit.replace('_', "").parse().ok(), "write a whole number"),
+        };
+        let limit =
+            value.ok_or_else(|| invalid(format!("`{}` is not a valid limit", limit.escape_debug()), example))?;
+        let share = match share.map(|share| (share, share.parse::<Ppm>())) {
+            None | Some((_, Ok(Ppm::ONE))) => None,
+            Some((_, Ok(share))) if share > Ppm::ZERO => Some(share),
+            Some((share, _)) => {
+                let message = format!("`{}` is not a share of the seeds", share.escape_debug());
+                return Err(invalid(message, "end the bound with a percentage above 0, such as `in 99%`"));
+            }
+        };
+        Ok(Bound { figure, is_upper, limit, share, origin: Origin::Bounds, text: text.to_owned() })
+    }
+
+    /// Returns those that a plan states in `bounds`.
+    pub fn stated(plan: &Plan) -> Vec<Bound> {
+        plan.expect.bounds.iter().filter(|bound| bound.origin == Origin::Bounds).cloned().collect()
+    }
+
+    pub(crate) fn at_most(name: &str, limit: Span, origin: Origin) -> Bound {
+        let (figure, text) = (Figure::read(name), format!("{name} <= {limit}"));
+        Bound { figure, is_upper: true, limit: limit.as_nanos(), share: None, origin, text }
+    }
+
+    /// Returns the limit of a bound on a time.
+    pub(crate) fn time(&self) -> Span {
+        Span::nanos(self.limit)
+    }
+}
+
+impl fmt::Display for Bound {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Vec::from_iter(self.text.split_whitespace()).join(" "))
+    }
+}
+
+fn thousandths(text: &str) -> Option<u64> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    (fraction.len() <= 3 && !whole.is_empty())
+        .then(|| format!("{}{fraction:0<3}", whole.replace('_', "")).parse().ok())?
+}

@@ -1,0 +1,149 @@
+//! The generators of operations behind the built-in workloads.
+
+use super::Workload;
+use super::keys::Keys;
+use crate::base::id::{Key, OpId};
+use crate::base::rng::Stream;
+use crate::spec::{any, consensus, counter, files, kv, list, lists, queue, register};
+
+/// Returns a value that no other operation of the run writes: the client and its operation, in
+/// decimal places of their own.
+fn unique(id: OpId) -> u64 {
+    (id.client.index() as u64 + 1) * 1_000_000 + u64::from(id.seq)
+}
+
+/// Reads and one kind of write, on one kind of object.
+pub(super) struct Mix {
+    pub(super) keys: Keys,
+    pub(super) weights: Vec<u32>,
+    pub(super) object: Object,
+}
+
+pub(super) enum Object {
+    Register,
+    Counter,
+    List,
+    /// Its dequeues take the place of reads.
+    Queue,
+}
+
+impl Workload<any::Any> for Mix {
+    fn next(&self, id: OpId, _: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
+        let key = self.keys.pick(id, rng);
+        let read = rng.weighted(&self.weights) == 0;
+        match self.object {
+            Object::Register => any::Op::Register(register::Op {
+                key,
+                action: if read { register::Action::Read } else { register::Action::Write(unique(id)) },
+            }),
+            Object::Counter => any::Op::Counter(counter::Op {
+                key,
+                action: if read { counter::Action::Read } else { counter::Action::Add(rng.between(1, 5)) },
+            }),
+            Object::List => any::Op::List(list::Op {
+                key,
+                action: if read { list::Action::Read } else { list::Action::Append(unique(id)) },
+            }),
+            Object::Queue => any::Op::Queue(queue::Op {
+                key,
+                action: if read { queue::Action::Dequeue } else { queue::Action::Enqueue(unique(id)) },
+            }),
+        }
+    }
+}
+
+pub(super) struct KvMix {
+    pub(super) keys: u64,
+    pub(super) weights: Vec<u32>,
+}
+
+impl Workload<any::Any> for KvMix {
+    fn next(&self, id: OpId, last: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
+        let key = Key::at(rng.below(self.keys) as usize);
+        let value = unique(id);
+        any::Op::Kv(match rng.weighted(&self.weights) {
+            0 => kv::Op { key, action: kv::Action::Get },
+            // A compare-and-set expects what its client saw last: it succeeds unless another client
+            // wrote in between.
+            1 => match last {
+                Some((any::Op::Kv(kv::Op { key, action: kv::Action::Put(expect) }), _)) => {
+                    kv::Op { key: *key, action: kv::Action::Cas { expect: *expect, new: value } }
+                }
+                Some((any::Op::Kv(kv::Op { key, .. }), any::Ret::Kv(kv::Ret::Value(Some(expect))))) => {
+                    kv::Op { key: *key, action: kv::Action::Cas { expect: *expect, new: value } }
+                }
+                _ => kv::Op { key, action: kv::Action::Get },
+            },
+            2 => kv::Op { key, action: kv::Action::Delete },
+            _ => kv::Op { key, action: kv::Action::Put(value) },
+        })
+    }
+}
+
+/// Proposals to one consensus object after the other. All clients take them in the same order, so
+/// that they meet.
+pub(super) struct Proposals {
+    pub(super) keys: u64,
+    pub(super) spread: u64,
+}
+
+impl Workload<any::Any> for Proposals {
+    fn next(&self, id: OpId, _: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
+        let place = u64::from(id.seq) - 1 + rng.below(self.spread);
+        let key = Key::at((place % self.keys) as usize);
+        any::Op::Consensus(consensus::Op { key, propose: unique(id) })
+    }
+}
+
+/// Transactions on a few lists at a time.
+pub(super) struct Transactions {
+    pub(super) keys: Keys,
+    pub(super) weights: Vec<u32>,
+    pub(super) steps: u64,
+}
+
+impl Workload<any::Any> for Transactions {
+    fn next(&self, id: OpId, _: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
+        let mut appended = 0;
+        let steps = (0..rng.between(1, self.steps)).map(|_| {
+            let key = self.keys.pick(id, rng);
+            if rng.weighted(&self.weights) == 0 {
+                return list::Op { key, action: list::Action::Read };
+            }
+            appended += 1;
+            list::Op { key, action: list::Action::Append(unique(id) * 100 + appended) }
+        });
+        any::Op::Lists(lists::Op { steps: steps.collect() })
+    }
+}
+
+/// Operations on the files of a few directories at a time.
+pub(super) struct FileMix {
+    pub(super) keys: Keys,
+    pub(super) weights: Vec<u32>,
+    pub(super) names: u64,
+    pub(super) pieces: u64,
+}
+
+impl Workload<any::Any> for FileMix {
+    fn next(&self, id: OpId, _: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
+        let key = self.keys.pick(id, rng);
+        let (name, piece) = (rng.between(1, self.names), rng.between(1, self.pieces));
+        let content = |piece: u64| unique(id) * 100 + piece;
+        let action = if rng.weighted(&self.weights) == 0 {
+            match rng.weighted(&[45, 40, 15]) {
+                0 => files::Action::Read(name, piece),
+                1 => files::Action::Download(name),
+                _ => files::Action::List,
+            }
+        } else {
+            match rng.weighted(&[40, 35, 15, 10]) {
+                0 => files::Action::Upload(name, (1..=piece).map(content).collect()),
+                1 => files::Action::Update(name, piece, content(piece)),
+                2 => files::Action::Delete(name),
+                _ => files::Action::Create(name),
+            }
+        };
+        any::Op::Files(files::Op { key, action: Box::new(action) })
+    }
+}

@@ -1,0 +1,84 @@
+//! The figures of the service to all clients, and to each.
+
+use super::{Waits, percentiles};
+use crate::base::id::{ClientId, Endpoint};
+use crate::base::time::{Instant, Span};
+use crate::plan::figure::{Figure, PERCENTILES, Scope};
+use crate::result::figures::{Figures, Measurement, ratio};
+use crate::spec::Spec;
+use crate::spec::history::{History, Outcome};
+
+const MILLION: u64 = 1_000_000;
+
+impl Waits {
+    /// Adds the figures of a run that has ended at `end`. `figures` must have its messages.
+    pub(crate) fn add_figures<S: Spec>(
+        &self,
+        figures: &mut Figures,
+        history: &History<S>,
+        (until, end): (Option<Instant>, Instant),
+    ) {
+        let sample = self.sample(history, until);
+        if let Some(&longest) = sample.failovers.iter().max() {
+            let is_lower_bound = sample.ends_without_leader;
+            figures.set("failover", None, Measurement { value: longest.as_nanos(), is_lower_bound });
+        }
+        let Some(first) = history.first() else { return };
+        let (mut successes, mut first_success) = (vec![0; self.clients.len()], None::<Instant>);
+        for operation in history {
+            if let Outcome::Ok { returned, .. } = operation.outcome {
+                successes[operation.id.client.index()] += 1;
+                first_success = Some(first_success.map_or(returned.at, |earlier| earlier.min(returned.at)));
+            }
+        }
+        let value = first_success.unwrap_or(end).since(first.invoked.at).as_nanos();
+        figures.set("startup", None, Measurement { value, is_lower_bound: first_success.is_none() });
+        figures.set(
+            "outage",
+            None,
+            Measurement { value: sample.outage.as_nanos(), is_lower_bound: sample.ends_in_outage },
+        );
+        for (of, sent) in [Scope::Run, Scope::Nodes]
+            .map(|scope| figures.select(&Figure { name: "messages-sent".to_owned(), scope }))
+            .concat()
+        {
+            ratio(sent.value, sample.succeeded, 1_000)
+                .into_iter()
+                .for_each(|value| figures.set("messages/op", of, value));
+        }
+        let mut add = |of, succeeded: u64, failed: u64, waits: &[Span]| {
+            let share = ratio(failed, succeeded + failed, MILLION).map(|failed| MILLION - failed);
+            let rate = ratio(succeeded, sample.time_under_load.as_nanos(), MILLION * MILLION);
+            for (name, value) in [("succeeded", share), ("ops/s", rate), ("completed-ops", Some(succeeded))] {
+                value.into_iter().for_each(|value| figures.set(name, of, value));
+            }
+            for ((_, percent), wait) in PERCENTILES.into_iter().zip(percentiles(waits).into_iter().flatten()) {
+                figures.set(format!("p{percent}"), of, wait);
+            }
+            if let Some(index) = (waits.len() * 999).div_ceil(1_000).checked_sub(1) {
+                figures.set("p99.9", of, *waits.to_vec().select_nth_unstable(index).1);
+            }
+        };
+        add(None, sample.succeeded, sample.failed, sample.waits);
+        let mut waits = vec![Vec::new(); self.clients.len()];
+        for (owner, length) in self.owners.iter().flatten().zip(&self.lengths) {
+            owner.iter().for_each(|client| waits[client.index()].push(*length));
+        }
+        for (index, client) in self.clients.iter().enumerate() {
+            add(Some(Endpoint::Client(ClientId::at(index))), successes[index], client.failed, &waits[index]);
+        }
+    }
+
+    /// Attributes the latest waits to a client. Those of dropped arrivals belong to none.
+    #[inline]
+    pub(super) fn attribute(&mut self, client: Option<ClientId>) {
+        if let Some(owners) = &mut self.owners {
+            owners.resize(self.lengths.len(), client);
+        }
+    }
+
+    /// Returns how many requests have waited longer than this, and the number of all.
+    pub(crate) fn count_longer(&self, limit: Span) -> (usize, usize) {
+        (self.lengths.iter().filter(|&&length| length > limit).count(), self.lengths.len())
+    }
+}

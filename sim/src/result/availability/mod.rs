@@ -1,0 +1,363 @@
+//! The service that the clients of a run received.
+
+mod figures;
+mod sample;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::wait::Waiter;
+use crate::base::id::ClientId;
+use crate::base::time::{Instant, Span};
+use crate::plan::figure::PERCENTILES;
+use crate::spec::Spec;
+use crate::spec::history::{History, Outcome};
+use sample::Failovers;
+pub use sample::RunSample;
+
+/// The operations that an outage affects.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Affected {
+    All,
+    Writes,
+    Reads,
+}
+
+/// A period in which clients kept waiting for reads, for writes or for both, and none succeeded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Outage {
+    start: Instant,
+    /// How long it lasted.
+    pub duration: Span,
+    affects: Affected,
+    /// The longest part of it in which no operation of any kind succeeded. Older shards have none.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    total: Span,
+}
+
+/// A shard must be written again exactly as it was read, and those of earlier releases have no
+/// `total`.
+fn is_zero(span: &Span) -> bool {
+    *span == Span::ZERO
+}
+
+impl Outage {
+    pub(crate) fn end(&self) -> Instant {
+        self.start + self.duration
+    }
+}
+
+impl fmt::Display for Outage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (duration, start) = (brief(self.duration), brief(self.start.since(Instant::ZERO)));
+        let noun = if self.affects == Affected::Reads { "read" } else { "write" };
+        if self.affects == Affected::All || brief(self.total) == duration {
+            write!(f, "total outage of {duration}, from {start}")
+        } else if self.total.times(2) > self.duration {
+            // The last requests of the other kind end a little later, and its first ones earlier.
+            write!(f, "total outage of {} ({duration} for {noun}s), from {start}", brief(self.total))
+        } else {
+            write!(f, "no {noun} succeeded for {duration}, from {start}")
+        }
+    }
+}
+
+/// Rounds a span up to milliseconds, or to microseconds if it is shorter than ten of them.
+pub fn brief(span: Span) -> Span {
+    let unit = if span < Span::millis(10) { 1_000 } else { 1_000_000 };
+    Span::nanos(span.as_nanos().div_ceil(unit).saturating_mul(unit))
+}
+
+/// The number of operations of one class.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Successes {
+    /// All that were invoked.
+    pub invoked: u64,
+    /// Those that returned a result.
+    pub succeeded: u64,
+}
+
+/// The figures of one run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Availability {
+    /// The operations that change nothing.
+    pub reads: Successes,
+    /// All others.
+    pub writes: Successes,
+    /// The [`PERCENTILES`] of the successful operations without the start-up, if there are any.
+    pub latency: Option<[Span; 4]>,
+    /// The [`PERCENTILES`] of the time until a success, for all requests. `max-latency` bounds
+    /// them.
+    #[serde(default)]
+    pub waits: Option<[Span; 4]>,
+    /// The arrivals of an open loop that found no idle client.
+    #[serde(default)]
+    pub dropped: u64,
+    /// `None` if no client has waited.
+    pub longest_outage: Option<Outage>,
+}
+
+/// The waits of a run's clients.
+#[derive(Clone, Debug)]
+pub struct Waits {
+    /// Indexed by [`Affected`].
+    classes: [Waiter; 3],
+    clients: Vec<ClientWait>,
+    /// The dropped arrivals that the next request stands in for.
+    unsent: Vec<Instant>,
+    dropped: u64,
+    /// The time of the last success.
+    served: Instant,
+    /// For each request, the time until its client's next success.
+    lengths: Vec<Span>,
+    /// The client of each, if the run measures its figures.
+    pub(crate) owners: Option<Vec<Option<ClientId>>>,
+    longest: Outage,
+    /// The longest total outage since each class last succeeded. Indexed by [`Affected`].
+    totals: [Span; 3],
+    /// Whether neither a success nor a fault has ended the start-up.
+    is_starting: bool,
+    /// The end of the start-up, or zero until then. Waits count from this time.
+    started: Instant,
+    /// The shortest time from a request to its own success, including the start-up.
+    fastest: Option<Span>,
+    /// The longest time after which a request was given up.
+    longest_failure: Span,
+    timeout: Span,
+    /// The time of the last failure.
+    last_failure: Instant,
+    /// How the longest outage has ended.
+    ending: Ending,
+    pub(crate) failovers: Failovers,
+    pub(crate) has_healed_permanent_fault: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Ending {
+    Success,
+    /// The first attempt after a timeout has succeeded.
+    Retry,
+    EndOfRun,
+}
+
+#[derive(Clone, Debug)]
+struct ClientWait {
+    waiter: Waiter,
+    /// The class and the time of the request in flight.
+    current: Option<(Affected, Instant)>,
+    /// The times of the failed requests and dropped arrivals that wait for the next success.
+    earlier: Vec<Instant>,
+    /// Whether the previous attempt got no response.
+    has_timed_out: bool,
+    /// The requests that were given up, or were overdue at the end.
+    failed: u64,
+}
+
+impl Waits {
+    pub(crate) fn new(clients: usize, timeout: Span) -> Waits {
+        let waiter = Waiter::new(timeout);
+        Waits {
+            classes: [waiter; 3],
+            clients: vec![
+                ClientWait { waiter, current: None, earlier: Vec::new(), has_timed_out: false, failed: 0 };
+                clients
+            ],
+            unsent: Vec::new(),
+            dropped: 0,
+            served: Instant::ZERO,
+            lengths: Vec::new(),
+            owners: None,
+            longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All, total: Span::ZERO },
+            totals: [Span::ZERO; 3],
+            is_starting: true,
+            started: Instant::ZERO,
+            fastest: None,
+            longest_failure: Span::ZERO,
+            timeout,
+            last_failure: Instant::ZERO,
+            ending: Ending::Success,
+            failovers: Failovers::default(),
+            has_healed_permanent_fault: false,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn request(&mut self, client: ClientId, is_read: bool, now: Instant) {
+        let (state, class) =
+            (&mut self.clients[client.index()], if is_read { Affected::Reads } else { Affected::Writes });
+        state.current = Some((class, now));
+        state.waiter.request(now);
+        if !self.unsent.is_empty() {
+            state.earlier.append(&mut self.unsent);
+        }
+        for affects in [Affected::All, class] {
+            self.classes[affects as usize].request(now);
+        }
+    }
+
+    pub(crate) fn retry(&mut self, client: ClientId, has_timed_out: bool) {
+        self.clients[client.index()].has_timed_out = has_timed_out;
+    }
+
+    pub(crate) fn drop_arrival(&mut self, now: Instant) {
+        self.unsent.push(now);
+        self.dropped += 1;
+    }
+
+    pub(crate) fn fail(&mut self, client: ClientId, now: Instant) {
+        let state = &mut self.clients[client.index()];
+        let (class, invoked) = state.current.take().expect("a request is in flight");
+        state.earlier.push(invoked.max(self.started));
+        self.longest_failure = self.longest_failure.max(now.since(invoked));
+        state.has_timed_out = now.since(invoked) >= self.timeout;
+        (state.failed, self.last_failure) = (state.failed + 1, now);
+        state.waiter.fail(now);
+        for affects in [Affected::All, class] {
+            self.classes[affects as usize].fail(now);
+        }
+    }
+
+    #[inline]
+    pub(crate) fn succeed(&mut self, client: ClientId, now: Instant) {
+        if self.is_starting {
+            self.end_startup(now);
+        }
+        let state = &mut self.clients[client.index()];
+        let (class, invoked) = state.current.expect("a request is in flight");
+        let latency = now.since(invoked);
+        self.fastest = Some(self.fastest.map_or(latency, |fastest| fastest.min(latency)));
+        state.measure(self.started, now, &mut self.lengths);
+        state.waiter.succeed(now);
+        let ending = if std::mem::take(&mut state.has_timed_out) { Ending::Retry } else { Ending::Success };
+        self.attribute(Some(client));
+        self.served = now;
+        self.measure_total(now);
+        for affects in [Affected::All, class] {
+            self.measure_outage(affects, now, ending);
+            self.totals[affects as usize] = Span::ZERO;
+            self.classes[affects as usize].succeed(now);
+        }
+    }
+
+    /// Discards the time that clients have waited so far, if the system is still starting.
+    #[cold]
+    pub(crate) fn end_startup(&mut self, now: Instant) {
+        if std::mem::take(&mut self.is_starting) {
+            self.started = now;
+            self.unsent.clear();
+            self.classes.iter_mut().for_each(|waiter| waiter.restart(now));
+            for client in &mut self.clients {
+                client.waiter.restart(now);
+                client.earlier.clear();
+            }
+        }
+    }
+
+    /// Excludes the time in which the clients were stopped from the open waits.
+    pub(crate) fn resume(&mut self, now: Instant) {
+        for class in &mut self.classes {
+            class.skip_pause(now);
+        }
+        for client in &mut self.clients {
+            let pause = client.waiter.skip_pause(now);
+            client.earlier.iter_mut().for_each(|at| *at += pause);
+        }
+        self.measure_unsent(now);
+    }
+
+    /// Ends the waits of the arrivals that no request has followed.
+    fn measure_unsent(&mut self, end: Instant) {
+        self.lengths.extend(self.unsent.drain(..).map(|at| if at < self.served { self.served } else { end }.since(at)));
+        self.attribute(None);
+    }
+
+    /// Ends all waits with the run.
+    pub(crate) fn finish(&mut self, end: Instant) {
+        self.measure_total(end);
+        for affects in [Affected::All, Affected::Writes, Affected::Reads] {
+            self.measure_outage(affects, end, Ending::EndOfRun);
+        }
+        self.failovers.measure(end);
+        for index in 0..self.clients.len() {
+            let client = &mut self.clients[index];
+            if client.current.is_some_and(|(_, invoked)| end.since(invoked) > self.timeout) {
+                (client.failed, self.last_failure) = (client.failed + 1, end);
+            }
+            client.measure(self.started, end, &mut self.lengths);
+            self.attribute(Some(ClientId::at(index)));
+        }
+        self.measure_unsent(end);
+        // The start-up and the end cut waits short, which must not pass for fast responses.
+        let fastest = self.fastest.unwrap_or(Span::ZERO);
+        self.lengths.iter_mut().for_each(|length| *length = fastest.max(*length));
+    }
+
+    /// Adds the present total outage to the open waits of all classes.
+    #[inline]
+    fn measure_total(&mut self, now: Instant) {
+        let total = self.classes[Affected::All as usize].length(now);
+        for (longest, waiter) in self.totals.iter_mut().zip(&self.classes) {
+            if total > *longest {
+                *longest = total.min(waiter.length(now)).max(*longest);
+            }
+        }
+    }
+
+    #[inline]
+    fn measure_outage(&mut self, affects: Affected, now: Instant, ending: Ending) {
+        let waiter = &self.classes[affects as usize];
+        if let Some(start) = waiter.since().filter(|_| waiter.length(now) > self.longest.duration) {
+            self.longest =
+                Outage { start, duration: waiter.length(now), affects, total: self.totals[affects as usize] };
+            self.ending = ending;
+        }
+    }
+
+    /// Returns the longest outage. Among simultaneous ones, that of all operations comes first.
+    pub fn longest_outage(&self) -> Option<Outage> {
+        (self.longest.duration > Span::ZERO).then_some(self.longest)
+    }
+
+    /// Returns all figures of the run with this history.
+    pub fn availability<S: Spec>(&self, history: &History<S>) -> Availability {
+        let (mut classes, mut latencies) = ([Successes { invoked: 0, succeeded: 0 }; 2], Vec::new());
+        for operation in history {
+            let class = &mut classes[usize::from(S::is_read(&operation.op))];
+            class.invoked += 1;
+            if let Outcome::Ok { returned, .. } = operation.outcome {
+                class.succeeded += 1;
+                let latency = returned.at.since(operation.invoked.at.max(self.started));
+                latencies.push(latency.max(self.fastest.unwrap_or(Span::ZERO)));
+            }
+        }
+        let ([writes, reads], latency, waits) = (classes, percentiles(&latencies), percentiles(&self.lengths));
+        Availability { reads, writes, latency, waits, dropped: self.dropped, longest_outage: self.longest_outage() }
+    }
+}
+
+impl ClientWait {
+    /// Adds the length of each request's wait.
+    #[inline]
+    fn measure(&mut self, started: Instant, now: Instant, lengths: &mut Vec<Span>) {
+        if let Some(since) = self.waiter.since().filter(|_| !self.earlier.is_empty()) {
+            let end = since + self.waiter.length(now);
+            lengths.extend(self.earlier.drain(..).map(|at| end.since(at)));
+        }
+        if let Some((_, invoked)) = self.current.take() {
+            lengths.push(now.since(invoked.max(started)));
+        }
+    }
+}
+
+/// Returns the [`PERCENTILES`], by the nearest rank.
+fn percentiles(spans: &[Span]) -> Option<[Span; 4]> {
+    let mut nanos: Vec<u64> = spans.iter().map(|span| span.as_nanos()).collect();
+    nanos.sort_unstable();
+    let at = |percent| crate::base::sort::percentile(&nanos, percent).map_or(Span::ZERO, Span::nanos);
+    (!nanos.is_empty()).then(|| PERCENTILES.map(|(_, percent)| at(percent)))
+}

@@ -1,0 +1,74 @@
+//! The evidence for a pass: what runs have tested, and what they have left out.
+
+use super::fault_counts::NeverStruck;
+use super::remark::Remark;
+use super::total::{CountsBy, totals};
+use crate::base::id::NodeId;
+
+totals! {
+    /// The evidence of a run, or of several runs together.
+    pub struct EvidenceCounts {
+        /// The passing runs.
+        pub passed: u64,
+        /// Those in which a fault had an effect.
+        pub fault_acted: u64,
+        /// Those with clients or test commands.
+        pub has_workload: u64,
+        /// Those whose workload ran to its end, with successful operations.
+        pub workload_completed: u64,
+        /// Those with checks after the heal.
+        pub has_final_checks: u64,
+        /// Those in which these checks ran to their end.
+        pub final_checks_completed: u64,
+        /// Those in which a program that serves clients was stopped.
+        pub has_stop: u64,
+        /// Those in which something from before a stop was checked after it.
+        pub obligation_checked: u64,
+        /// Those with a heal in which no client has observed a timely recovery.
+        pub recovery_unobserved: u64,
+        /// Those in which some node or client did not have to recover.
+        pub has_exemption: u64,
+        /// Those runs again, by each such node or client.
+        pub exempt: CountsBy<String>,
+        /// The passing runs, by each replica that received no request.
+        pub without_requests: CountsBy<NodeId>,
+        /// The passing runs that are *nothing tested* on their own. Only sweeps count them.
+        pub nothing_tested: u64,
+        /// The runs that have had all events of their `sequence`.
+        pub sequence_completed: u64,
+        /// The runs that exceeded an assumption, by the signature of the excused violation.
+        pub broken: CountsBy<String>,
+        /// The runs that lost their quorum, by the signature of the property left undecided.
+        pub undecided: CountsBy<String>,
+        /// The runs, by each stated fault that they lack.
+        pub skipped_faults: CountsBy<NeverStruck>,
+        /// The ignored commands, by the type of their fault and the change that would help.
+        pub command_remedies: CountsBy<(String, String)>,
+        /// The runs that have made each remark, or the times if the remark is counted.
+        pub remarks: CountsBy<Remark>,
+        /// Whether the logs of programs are checked as those of a consensus group.
+        pub checks_consensus: bool,
+        /// Whether a limit on real CPU time or memory may have ended a run or its control runs.
+        pub host_limit: bool,
+        /// Whether the workload and the checks must complete in some run.
+        pub requires_completion: bool,
+        /// Whether a fault must have an effect in some run.
+        pub requires_fault: bool,
+        /// Whether each stated fault must be injected in some run.
+        pub requires_every_fault: bool,
+    }
+}
+
+impl EvidenceCounts {
+    /// Returns whether a count includes every passing run, and at least one.
+    pub fn is_all_runs(&self, count: u64) -> bool {
+        count >= self.passed.max(1)
+    }
+
+    /// Removes the counts of a run that turns out not to have passed.
+    pub fn withdraw_pass(&mut self) {
+        (self.passed, self.fault_acted, self.has_workload, self.workload_completed) = Default::default();
+        (self.has_final_checks, self.final_checks_completed, self.recovery_unobserved) = Default::default();
+        (self.has_stop, self.obligation_checked, self.has_exemption, self.exempt) = Default::default();
+    }
+}

@@ -1,0 +1,102 @@
+//! Remarks: observations that reports list beside the verdicts.
+
+use serde::{Deserialize, Serialize};
+
+/// The signature of a test's failure that may be a bug, but is no violation. A hunt saves a case
+/// for it, and still passes.
+pub const TO_REVIEW: &str = "command/review";
+
+/// The heading under which reports list a [`Remark`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RemarkClass {
+    /// The system fails without faults.
+    Setup,
+    /// A check that the scenario does not state.
+    Checked,
+    /// A part of the system that nothing checks.
+    Gap,
+    /// A weakness that is not a violation.
+    Advice,
+    /// An observation that is a violation under an assumption which the scenario does not state.
+    Review,
+}
+
+impl RemarkClass {
+    /// Returns the name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Setup => "set-up",
+            Self::Checked => "checked",
+            Self::Gap => "not tested",
+            Self::Advice => "advice",
+            Self::Review => "to review",
+        }
+    }
+}
+
+/// What follows from a [`Remark`] for the sum of several runs.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RemarkEffect {
+    /// It is listed if any run makes it.
+    Listed,
+    /// It is listed only if every passing run makes it.
+    ListedIfAlways,
+    /// It is listed with the number of times that it was made.
+    Counted,
+    /// It is listed, and prevents a pass.
+    PreventsPass,
+}
+
+/// A statement that a report shows once, however many runs make it. It changes no run's verdict.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Remark {
+    /// The heading.
+    pub class: RemarkClass,
+    /// The name in JSON.
+    pub kind: String,
+    /// The observation.
+    pub reason: String,
+    /// The suggested action, or nothing.
+    pub remedy: String,
+    /// What follows from it.
+    pub effect: RemarkEffect,
+}
+
+impl Remark {
+    /// The kind of the gap of a test suite that no fault can reach.
+    pub const UNTESTED_SUITE: &str = "untested-suite";
+    /// The kind of the gap of concurrent requests that a server has handled one after the other.
+    pub const QUEUED_REQUESTS: &str = "queued-requests";
+    /// The kind of the gap of a test that has failed in a long outage, and cannot run twice.
+    pub const UNREPEATABLE_TEST: &str = "unrepeatable-test";
+    /// The kind of the gap of a test that keeps failing after a long outage and a restart.
+    pub const UNCLEAR_RECOVERY: &str = "unclear-recovery";
+    /// The kind of the gap of a partial membership change.
+    pub const UNFINISHED_CHANGE: &str = "unfinished-change";
+    /// The kind of the gap of a wait whose end no client has observed within the recovery bound.
+    pub const UNOBSERVED_RECOVERY: &str = "unobserved-recovery";
+    /// The kind of the gap of programs that log no campaign. It applies only if no run has one.
+    pub const NO_CANDIDATES: &str = "no-candidates";
+    /// The kind of the gap of programs whose logs do not show that they catch up.
+    pub const NO_APPLIED_INDEX: &str = "no-applied-index";
+
+    /// Creates a remark. The texts must not vary between runs, or each would be listed.
+    pub fn new(class: RemarkClass, kind: &str, reason: &str, remedy: &str) -> Remark {
+        let [kind, reason, remedy] = [kind, reason, remedy].map(|text| text.replace(char::is_control, " "));
+        Remark { class, kind, reason, remedy, effect: RemarkEffect::Listed }
+    }
+
+    /// Creates a gap that prevents a pass.
+    pub fn decisive_gap(kind: &str, reason: &str, remedy: &str) -> Remark {
+        Remark::new(RemarkClass::Gap, kind, reason, remedy).with(RemarkEffect::PreventsPass)
+    }
+
+    /// Sets the effect.
+    #[must_use]
+    pub fn with(self, effect: RemarkEffect) -> Remark {
+        Remark { effect, ..self }
+    }
+}

@@ -1,0 +1,197 @@
+//! A replicated service: its objects, and a session for each client, which makes each of the
+//! client's operations happen exactly once (Ongaro's thesis §6.3).
+//!
+//! A client has one operation open at a time and numbers them in order, so a session keeps only the
+//! last result. Sessions are never closed: a run has a fixed number of clients.
+//!
+//! Whether an operation is a duplicate is a rule of the protocol. It is passed to each call as
+//! `is_duplicate(last, seq)`, where `last` is the client's last operation that was applied.
+
+use crate::base::id::{ClientId, Key, OpId};
+use crate::spec::{Objects, Spec};
+
+/// The state that operations have made: the same on every node that has applied the same ones.
+#[derive(Clone, Debug)]
+pub struct Service<S: Spec> {
+    objects: Objects<S>,
+    /// The result of the last idempotent operation, which no session keeps.
+    last: Option<S::Ret>,
+    /// By client.
+    sessions: Vec<Option<Session<S::Ret>>>,
+}
+
+/// A client's last operation that was applied, and its result.
+#[derive(Clone, Debug)]
+struct Session<R> {
+    seq: u32,
+    ret: R,
+}
+
+/// The state of an operation, according to its client's session.
+pub enum Known<'a, R> {
+    /// It has not been applied.
+    New,
+    /// It is the last one applied of its client; this is its result.
+    Answered(&'a R),
+    /// A later one of its client has been applied: it will never be, and its result is forgotten.
+    Outdated,
+}
+
+/// The result of applying a decided operation.
+#[non_exhaustive]
+pub struct Applied<'a, R> {
+    /// Whether it had been applied before, and so was not applied again.
+    pub duplicate: bool,
+    /// The result, unless a later operation of the client has replaced it.
+    pub ret: Option<&'a R>,
+}
+
+impl<R> Applied<'_, R> {
+    /// The outcome of a decision that is no client's operation.
+    pub const NO_OPERATION: Self = Applied { duplicate: false, ret: None };
+}
+
+impl<S: Spec> Default for Service<S> {
+    fn default() -> Self {
+        Service::new()
+    }
+}
+
+impl<S: Spec> Service<S> {
+    /// Returns a service on which no operation has been applied.
+    pub fn new() -> Self {
+        Service { objects: Objects::default(), last: None, sessions: Vec::new() }
+    }
+
+    /// Applies an operation, unless this or a later operation of its client has been applied. This
+    /// is [`apply`](Service::apply) with the usual rule for duplicates.
+    pub fn apply_once(&mut self, id: OpId, op: &S::Op) -> Applied<'_, S::Ret> {
+        self.apply(id, op, |last, seq| seq <= last)
+    }
+
+    /// Applies an operation, unless it is a duplicate.
+    pub fn apply(&mut self, id: OpId, op: &S::Op, is_duplicate: impl FnOnce(u32, u32) -> bool) -> Applied<'_, S::Ret> {
+        if S::is_idempotent(op) {
+            self.last = Some(self.objects.apply(op));
+            return Applied { duplicate: false, ret: self.last.as_ref() };
+        }
+        let duplicate = self.session_mut(id.client).as_ref().is_some_and(|session| is_duplicate(session.seq, id.seq));
+        let session = &mut self.sessions[id.client.index()];
+        if !duplicate {
+            *session = Some(Session { seq: id.seq, ret: self.objects.apply(op) });
+        }
+        let ret = session.as_ref().filter(|session| session.seq == id.seq).map(|session| &session.ret);
+        Applied { duplicate, ret }
+    }
+
+    /// Returns the state of an operation before it is decided.
+    pub fn lookup(&self, id: OpId, is_duplicate: impl FnOnce(u32, u32) -> bool) -> Known<'_, S::Ret> {
+        match self.sessions.get(id.client.index()) {
+            Some(Some(session)) if is_duplicate(session.seq, id.seq) => {
+                if session.seq == id.seq {
+                    Known::Answered(&session.ret)
+                } else {
+                    Known::Outdated
+                }
+            }
+            _ => Known::New,
+        }
+    }
+
+    /// Returns the result of a read.
+    pub fn read(&self, op: &S::Op) -> S::Ret {
+        self.objects.read(op)
+    }
+
+    /// Returns all objects, by key, for a snapshot.
+    pub fn objects(&self) -> impl Iterator<Item = (Key, &S::State)> {
+        self.objects.iter()
+    }
+
+    /// Returns an object, unless it is beyond those of [`objects`](Service::objects).
+    pub fn object(&self, key: Key) -> Option<&S::State> {
+        self.objects.get(key)
+    }
+
+    /// Returns the last operation of each client and its result, by client, for a snapshot.
+    pub fn sessions(&self) -> impl Iterator<Item = (OpId, &S::Ret)> {
+        self.sessions.iter().enumerate().filter_map(|(index, session)| {
+            let Session { seq, ret } = session.as_ref()?;
+            Some((OpId { client: ClientId::at(index), seq: *seq }, ret))
+        })
+    }
+
+    /// Restores an object from a snapshot.
+    pub fn restore_object(&mut self, key: Key, state: S::State) {
+        self.objects.insert(key, state);
+    }
+
+    /// Restores a session from a snapshot.
+    pub fn restore_session(&mut self, last: OpId, ret: S::Ret) {
+        *self.session_mut(last.client) = Some(Session { seq: last.seq, ret });
+    }
+
+    fn session_mut(&mut self, client: ClientId) -> &mut Option<Session<S::Ret>> {
+        let index = client.index();
+        if index >= self.sessions.len() {
+            self.sessions.resize_with(index + 1, || None);
+        }
+        &mut self.sessions[index]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::spec::counter::{Action, Counter, Op, Ret};
+
+    use super::*;
+
+    fn id(client: usize, seq: u32) -> OpId {
+        OpId { client: ClientId::at(client), seq }
+    }
+
+    fn is_duplicate(last: u32, seq: u32) -> bool {
+        seq <= last
+    }
+
+    /// Adds to the counter. Returns whether that was a duplicate, and the result if it is still
+    /// known.
+    fn add(service: &mut Service<Counter>, client: usize, seq: u32, amount: u64) -> (bool, Option<u64>) {
+        let op = Op { key: Key::at(0), action: Action::Add(amount) };
+        let applied = service.apply(id(client, seq), &op, is_duplicate);
+        (applied.duplicate, applied.ret.map(|ret| ret.0))
+    }
+
+    #[test]
+    fn an_operation_is_applied_once_and_answered_the_same_again() {
+        let mut service = Service::new();
+        assert_eq!(add(&mut service, 0, 1, 5), (false, Some(5)));
+        assert_eq!(add(&mut service, 1, 1, 2), (false, Some(7)));
+        assert_eq!(add(&mut service, 0, 1, 5), (true, Some(5)), "the result of the first time");
+        assert_eq!(service.read(&Op { key: Key::at(0), action: Action::Read }), Ret(7));
+    }
+
+    #[test]
+    fn an_operation_older_than_the_last_of_its_client_is_neither_applied_nor_answered() {
+        let mut service = Service::new();
+        assert_eq!(add(&mut service, 0, 2, 5), (false, Some(5)));
+        assert_eq!(add(&mut service, 0, 1, 1), (true, None));
+        assert!(matches!(service.lookup(id(0, 1), is_duplicate), Known::Outdated));
+        assert!(matches!(service.lookup(id(0, 2), is_duplicate), Known::Answered(Ret(5))));
+        assert!(matches!(service.lookup(id(0, 3), is_duplicate), Known::New));
+        assert!(matches!(service.lookup(id(9, 1), is_duplicate), Known::New));
+    }
+
+    #[test]
+    fn a_service_that_is_restored_goes_on_as_the_one_that_was_snapshotted() {
+        let mut service = Service::new();
+        (1..=3).for_each(|seq| assert_eq!(add(&mut service, 2, seq, 5), (false, Some(u64::from(5 * seq)))));
+        let mut restored = Service::new();
+        service.objects().for_each(|(key, state)| restored.restore_object(key, *state));
+        service.sessions().for_each(|(last, ret)| restored.restore_session(last, ret.clone()));
+        for service in [&mut service, &mut restored] {
+            assert_eq!(add(service, 2, 3, 5), (true, Some(15)), "its sessions are there");
+            assert_eq!(add(service, 2, 4, 1), (false, Some(16)), "and its objects");
+        }
+    }
+}
