@@ -290,20 +290,19 @@ mod tests {
     }
 
     #[test]
-    fn a_script_is_left_as_it_is_by_every_strategy() {
+    fn a_bound_that_is_too_short_for_generated_faults_is_replaced() {
         let fault = "[[fault]]\ncrash = { node = \"n1\", at = \"1s\", for = \"1s\" }\n";
         let text = |timeout| {
             format!(
                 "[raft]\nelection-timeout = [\"100ms\", \"{timeout}\"]\n{fault}[heal]\nat = \"10s\"\nwithin = \"5s\"\n"
             )
         };
-        let changed = |timeout, strategy| {
+        let bound = |timeout, strategy| {
             let scenario = Scenario { strategy, ..swarmed(&text(timeout)) };
-            (0..40).filter(|&seed| scenario.drawn(Seed(seed)).plan.faults.len() != scenario.plan.faults.len()).count()
+            scenario.drawn(Seed(0)).plan.recovery_bound(false)
         };
-        for strategy in [Strategy::Swarm, Strategy::Pct, Strategy::Mixed] {
-            assert_eq!(changed("501ms", strategy), 0, "ten elections may take more than 5 s");
-            assert!(changed("500ms", strategy) > 20, "{strategy:?}");
-        }
+        // Ten elections may take more than 5 s.
+        assert_eq!(bound("501ms", Strategy::Pct), Some(Span::secs(60)));
+        assert_eq!([bound("500ms", Strategy::Pct), bound("501ms", Strategy::File)], [Some(Span::secs(5)); 2]);
     }
 }

@@ -224,7 +224,7 @@ fn what_a_file_wants_reached_is_asked_of_its_own_trouble_alone() {
 #[test]
 fn a_part_of_the_seeds_has_a_lower_goal() {
     let rest = "seeds = '0..100'\n[expect]\nreach = { crashes = 1, restarts = 400 }\n";
-    for (seeds, goals) in [(200, &[1, 400][..]), (99, &[1, 392]), (50, &[1, 100]), (49, &[]), (1, &[])] {
+    for (seeds, goals) in [(200, &[1, 400][..]), (99, &[1, 393]), (50, &[1, 100]), (49, &[]), (1, &[])] {
         let tested = chosen("part", "fake", rest, &Choice::Range(0..seeds));
         assert_eq!(Vec::from_iter(tested.unmet.iter().map(|unmet| unmet.wanted)), goals, "{seeds} seeds");
         assert_eq!(tested.outcome == Outcome::Passed, goals.is_empty());

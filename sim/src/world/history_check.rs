@@ -80,14 +80,15 @@ mod tests {
         let append = |key, value| ListOp::Append { key: Key(key), value: Value(value) };
         let read =
             |key, list: &[u64]| ListOp::Read { key: Key(key), list: Some(list.iter().copied().map(Value).collect()) };
-        // A long fork rules out snapshot isolation, and no read orders the last two appends.
+        // A long fork rules out snapshot isolation, and no read orders the appends to key 2.
         let ops = [
             vec![append(0, 1)],
             vec![append(1, 1)],
             vec![read(0, &[1]), read(1, &[])],
             vec![read(0, &[]), read(1, &[1])],
-            vec![append(0, 2), append(1, 2)],
-            vec![append(0, 3), append(1, 3)],
+            vec![append(2, 1), append(3, 1)],
+            vec![append(2, 2), append(4, 1)],
+            vec![read(4, &[1]), read(3, &[])],
         ];
         let concurrent = |(index, ops)| Transaction {
             id: TransactionId(index),

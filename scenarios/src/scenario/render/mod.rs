@@ -34,7 +34,12 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
     }
     table(&mut text, "network", &drawn.plan.network.to_args());
     table(&mut text, drawn.protocol.name, &drawn.config);
-    drawn.plan.heal.iter().for_each(|heal| table(&mut text, "heal", &heal_times(heal)));
+    if let Some(mut heal) = drawn.plan.heal.as_ref().map(heal_times) {
+        if drawn.plan.has_permanent_failure() {
+            heal.set("restore-quorum", Value::Flag(drawn.plan.restores_quorum));
+        }
+        table(&mut text, "heal", &heal);
+    }
     for fault in &drawn.plan.faults {
         text += "\n[[fault]]\n";
         text += &fault_line(&drawn, fault.kind.name, &non_default_args(fault));

@@ -1,5 +1,4 @@
-//! The files and variables that make runners execute one test at a time and only once, and
-//! report it at once.
+//! The hooks that make runners execute each test alone and once, and report it at once.
 //!
 //! `shaketable test` adds options to the command. These hooks cover what no option can.
 
