@@ -8,7 +8,8 @@ use crate::quick::{expect, project};
 
 fn names(directory: &Path) -> Vec<String> {
     let entries = fs::read_dir(directory).expect("a directory");
-    let mut names = Vec::from_iter(entries.map(|entry| entry.expect("an entry").file_name().into_string().unwrap()));
+    let mut names =
+        Vec::from_iter(entries.map(|entry| entry.expect("an entry").file_name().into_string().expect("text")));
     names.sort();
     names
 }
@@ -21,10 +22,15 @@ fn with_other_build<const N: usize>(directory: &Path, lines: [&str; N]) -> [(i32
     let other = directory.join("other-build");
     // Another process writes it: a file that a thread of this one has open cannot be executed.
     let copy = ["-c", r#"cp "$0" "$1" && echo >>"$1""#];
-    assert!(Command::new("sh").args(copy).arg(command(&[]).get_program()).arg(&other).status().unwrap().success());
+    assert!(
+        Command::new("sh").args(copy).arg(command(&[]).get_program()).arg(&other).status().expect("it runs").success()
+    );
     let results = lines.map(|line| {
         let output = Command::new(&other).args(line.split(' ')).current_dir(directory).output().expect("it runs");
-        (output.status.code().expect("a code"), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+        (
+            output.status.code().expect("a code"),
+            String::from_utf8([output.stdout, output.stderr].concat()).expect("text"),
+        )
     });
     fs::remove_file(other).expect("a file");
     results

@@ -115,7 +115,7 @@ impl Node for Ledger {
 
     fn boot((): &(), disk: Recovered<Deal>, _: &mut Ctx<'_, Self>) -> Self {
         let mut state = Default::default();
-        disk.intact().into_iter().for_each(|deal| drop(Bank::apply(&mut state, &deal)));
+        disk.intact().for_each(|deal| drop(Bank::apply(&mut state, &deal)));
         Ledger(state)
     }
 

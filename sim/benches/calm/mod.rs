@@ -6,9 +6,7 @@ use shaketable_sim::base::id::{NodeId, OpId, RequestId};
 use shaketable_sim::base::rng::{Delay, Stream};
 use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::facts::Observation;
-use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::node::{Ctx, Message, NoInvariants, Node, Op, Recovered};
-use shaketable_sim::param::Args;
 use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, Limits, NetworkPlan, Plan};
 use shaketable_sim::spec::counter::{self, Counter};
 

@@ -108,9 +108,8 @@ pub trait Spec: Clone + Debug + 'static {
 
     /// Returns an operation and its result, if it has one, as a transaction on append-only lists.
     ///
-    /// A history in which all operations are such is judged by its isolation, at the [level of the
-    /// plan](crate::plan::ClientPlan::isolation), and not by linearizability. Every value must be
-    /// appended once.
+    /// A history in which all operations are such is judged by its isolation, at the level of the
+    /// scenario, and not by linearizability. Every value must be appended once.
     fn transaction(op: &Self::Op, ret: Option<&Self::Ret>) -> Option<(lists::Op, Option<lists::Ret>)> {
         let _ = (op, ret);
         None

@@ -111,7 +111,7 @@ impl Observations {
 /// Runs the services. The commands of the result are all executables in the templates' directories.
 pub(in crate::programs) fn discover(config: &Config, scope: Scope) -> Result<Discovery, Error> {
     // A request may change the state that a workload checks.
-    let tries_http = scope.is_driven || (!scope.is_driven && config.program.tests.is_none());
+    let tries_http = scope.is_driven || config.program.tests.is_none();
     let has_ports = config.program.services().any(|service| !service.published.is_empty());
     let (found, exits) = explore(config, scope, tries_http)?;
     if !tries_http || !has_ports || !exits.follow_requests() {

@@ -15,7 +15,7 @@ use crate::spec::history::Operation;
 
 /// A history whose keys are divided into shares.
 ///
-/// Nothing here starts a thread. The caller lets each thread [look](Self::look) at shares, in any
+/// Nothing here starts a thread. The caller lets threads [check](Self::check_part) shares, in any
 /// order, and passes the results to [`check`](Self::check), which then decides the shares that no
 /// thread has looked at.
 ///
