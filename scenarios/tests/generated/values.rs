@@ -2,7 +2,7 @@
 
 use shaketable_sim::base::rng::{Delay, Stream};
 use shaketable_sim::base::time::{Ppm, Span};
-use shaketable_sim::param::target::Target;
+use shaketable_sim::param::target::CustomTarget;
 use shaketable_sim::param::{Args, Param, Shape, Value};
 
 pub(crate) fn pick<T: Clone>(rng: &mut Stream, items: &[T]) -> T {
@@ -37,7 +37,10 @@ pub(crate) fn delay(rng: &mut Stream, low: Span, high: Span) -> Delay {
 
 pub(crate) fn target(text: &str) -> Value {
     // Only the protocol knows the names of its node kinds.
-    text.parse::<Target>().map_or(Value::Text(text.to_owned()), Value::Target)
+    match CustomTarget::of_unknown_words(text) {
+        Some(custom) => Value::CustomTarget(Box::new(custom)),
+        None => Value::Target(text.parse().expect("a target")),
+    }
 }
 
 /// Returns the defaults of a table, with about a third of the values changed to others nearby.

@@ -10,7 +10,7 @@ use std::ops::{Range, RangeInclusive};
 
 use crate::base::rng::Delay;
 use crate::base::time::{Ppm, Span};
-use target::Target;
+use target::{CustomTarget, Target};
 
 mod near;
 mod parse;
@@ -170,9 +170,10 @@ pub enum Value {
     Names(Vec<String>),
     /// Of [`Shape::Delay`].
     Delay(Delay),
-    /// Of [`Shape::Target`] or [`Shape::Nodes`]. A target with names that only the protocol knows
-    /// is kept as it was written, as a [`Value::Text`] or [`Value::Names`].
+    /// Of [`Shape::Target`] or [`Shape::Nodes`].
     Target(Target),
+    /// Of the same shapes, if only the protocol knows some of the names.
+    CustomTarget(Box<CustomTarget>),
     /// Of [`Shape::Groups`].
     Groups(Vec<Target>),
     /// Of [`Shape::Table`] or [`Shape::ChoiceOrTable`].

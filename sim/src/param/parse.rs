@@ -6,7 +6,7 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
-use super::target::Target;
+use super::target::{CustomTarget, Target};
 use super::{
     Args, DefaultValue, Entry, Literal, Param, ParamError, Raw, RawKind, Shape, Shift, Value, nearest, suggest, target,
 };
@@ -25,7 +25,7 @@ pub fn parse_table(params: &[&[Param]], raw: &Raw) -> (Args, Vec<ParamError>) {
 
 /// Reads a table as [`parse_table`] does, where targets may also be `own` names: those that a
 /// protocol gives some of its nodes. Only a run knows which nodes they mean, so such a target is
-/// kept as it was written: as a text, or as a list of names.
+/// a [`Value::CustomTarget`].
 pub fn parse_table_naming(params: &[&[Param]], raw: &Raw, own: &[&str]) -> (Args, Vec<ParamError>) {
     let mut args = Args::default();
     let mut errors = Vec::new();
@@ -117,8 +117,8 @@ impl Shape {
             Shape::Choice(words) => self.choice(raw, words).map_err(one),
             Shape::Names => self.names(raw),
             Shape::Delay => self.delay(raw).map(Value::Delay),
-            Shape::Target => self.target(raw, own).map(|target| as_written(raw, own).unwrap_or(Value::Target(target))),
-            Shape::Nodes => self.nodes(raw, own).map(|target| as_written(raw, own).unwrap_or(Value::Target(target))),
+            Shape::Target => self.target(raw, own).map(|target| target_value(target, raw)),
+            Shape::Nodes => self.nodes(raw, own).map(|target| target_value(target, raw)),
             Shape::Groups => match &raw.kind {
                 RawKind::List(groups) if !groups.is_empty() => {
                     each(groups, |group| Shape::Nodes.nodes(group, &[])).map(Value::Groups)
@@ -333,26 +333,22 @@ fn each<T>(items: &[Raw], read: impl Fn(&Raw) -> Result<T, Vec<ParamError>>) -> 
     if errors.is_empty() { Ok(values) } else { Err(errors) }
 }
 
-/// Returns a valid target as it was written, if it has names that only the protocol knows.
-fn as_written(raw: &Raw, own: &[&str]) -> Option<Value> {
-    let names = |raw: &Raw| raw.text().is_some_and(|text| target::own_names(text, own));
-    match &raw.kind {
-        RawKind::List(targets) if targets.iter().any(names) => {
-            Some(Value::Names(targets.iter().filter_map(Raw::text).map(str::to_owned).collect()))
-        }
-        RawKind::Text(text) if names(raw) => Some(Value::Text(text.clone())),
-        _ => None,
+/// Returns the value of a valid target.
+fn target_value(target: Target, raw: &Raw) -> Value {
+    if !target.has_custom() {
+        return Value::Target(target);
     }
+    let items = if let RawKind::List(items) = &raw.kind { items } else { std::slice::from_ref(raw) };
+    let written = items.iter().filter_map(Raw::text).map(str::to_owned).collect();
+    Value::CustomTarget(Box::new(CustomTarget { target, written }))
 }
 
 fn one_target(raw: &Raw, own: &[&str]) -> Result<Target, Vec<ParamError>> {
     let text = raw.text().ok_or_else(|| vec![Shape::Target.mismatch(raw)])?;
-    Target::read(text, &mut |word| own.contains(&word).then_some(Target::Subset)).map_err(
-        |target::UnknownTarget(word)| {
-            let known = own.iter().copied().chain(target::WORDS.iter().map(|(word, _)| *word));
-            vec![raw.error(format!("unknown target `{}`", brief(&word))).help(suggest(&word, known))]
-        },
-    )
+    Target::read(text, &|word| own.contains(&word)).map_err(|target::UnknownTarget(word)| {
+        let known = own.iter().copied().chain(target::WORDS.iter().map(|(word, _)| *word));
+        vec![raw.error(format!("unknown target `{}`", brief(&word))).help(suggest(&word, known))]
+    })
 }
 
 /// Shortens an absurdly long name for a message.

@@ -56,12 +56,10 @@ impl Display for Value {
             Value::Shifts(low, high) => range(f, &Shift(*low), &Shift(*high)),
             Value::Odds(odds) => write!(f, "\"{odds}\""),
             Value::Choice(word) => quoted(f, word),
-            Value::Names(names) => match names.as_slice() {
-                [name] => quoted(f, name),
-                names => list(f, names, |f, name| quoted(f, name)),
-            },
+            Value::Names(names) => show_names(f, names),
             Value::Delay(delay) => show_delay(f, delay),
             Value::Target(target) => show_target(f, target),
+            Value::CustomTarget(custom) => show_names(f, &custom.written),
             Value::Groups(groups) => list(f, groups, show_target),
             Value::Table(args) => args.fmt(f),
             Value::Text(text) => quoted(f, text),
@@ -98,6 +96,13 @@ fn list<T>(f: &mut Formatter<'_>, items: &[T], show: impl Fn(&mut Formatter<'_>,
         show(f, item)?;
     }
     f.write_str("]")
+}
+
+fn show_names(f: &mut Formatter<'_>, names: &[String]) -> fmt::Result {
+    match names {
+        [name] => quoted(f, name),
+        names => list(f, names, |f, name| quoted(f, name)),
+    }
 }
 
 fn show_delay(f: &mut Formatter<'_>, delay: &Delay) -> fmt::Result {

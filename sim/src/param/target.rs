@@ -40,6 +40,26 @@ pub enum Target {
     Trigger,
     /// The sender of the message that triggered the fault.
     Sender,
+    /// The nodes that the protocol calls so. It occurs only in a [`CustomTarget`], and matches
+    /// nothing until the world has replaced it.
+    Custom(Box<str>),
+}
+
+/// A target with names that only the protocol knows.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CustomTarget {
+    pub(crate) target: Target,
+    /// Its items as the scenario spells them, which a saved case repeats.
+    pub(super) written: Vec<String>,
+}
+
+impl CustomTarget {
+    /// Reads a target in which each word is custom unless it is one of the [`WORDS`]. Returns
+    /// `None` if it has no such word.
+    pub fn of_unknown_words(text: &str) -> Option<CustomTarget> {
+        let target = Target::read(text, &|word| one_word(word).is_err()).ok().filter(Target::has_custom)?;
+        Some(CustomTarget { target, written: vec![text.to_owned()] })
+    }
 }
 
 /// The words for targets, each with its meaning. `n1` and `c1` stand for any node and client.
@@ -129,7 +149,9 @@ impl Target {
             Target::Node(_) | Target::Leader | Target::Follower | Target::Random | Target::Trigger | Target::Sender => {
                 Some(1)
             }
-            Target::Minority | Target::Majority | Target::Subset | Target::All | Target::Not(_) => None,
+            Target::Minority | Target::Majority | Target::Subset | Target::All | Target::Not(_) | Target::Custom(_) => {
+                None
+            }
             Target::Each(targets) => targets.iter().map(Target::most).sum(),
         }
     }
@@ -155,6 +177,7 @@ impl Target {
             Target::Clients => (0..view.clients).map(|index| Endpoint::Client(ClientId::at(index))).collect(),
             Target::Trigger => view.subject.it.into_iter().collect(),
             Target::Sender => view.subject.sender.into_iter().collect(),
+            Target::Custom(_) => Vec::new(),
             Target::Not(inner) => {
                 let without = inner.resolve(view, rng);
                 if without.is_empty() {
@@ -191,7 +214,7 @@ impl Target {
         };
         match self {
             Target::Node(named) => *named == node,
-            Target::Client(_) | Target::Clients => false,
+            Target::Client(_) | Target::Clients | Target::Custom(_) => false,
             Target::Leader => view.leader() == Some(node),
             Target::Follower => view.leader() != Some(node),
             Target::Random | Target::Minority | Target::Majority | Target::Subset | Target::All => true,
@@ -250,6 +273,15 @@ impl Target {
         }
     }
 
+    pub(super) fn has_custom(&self) -> bool {
+        match self {
+            Target::Custom(_) => true,
+            Target::Not(inner) => inner.has_custom(),
+            Target::Each(targets) => targets.iter().any(Target::has_custom),
+            _ => false,
+        }
+    }
+
     /// Returns every endpoint that is mentioned by name anywhere in this.
     pub fn mentions(&self) -> Vec<Endpoint> {
         match self {
@@ -258,15 +290,6 @@ impl Target {
             other => other.named().unwrap_or_default(),
         }
     }
-}
-
-/// Returns whether any of these names occurs in a valid target.
-pub(crate) fn own_names(text: &str, own: &[&str]) -> bool {
-    let mut found = false;
-    let mut look = |word: &str| own.contains(&word).then(|| found = true).map(|()| Target::Subset);
-    // Errors are reported where the target itself is read.
-    let _ = Target::read(text, &mut look);
-    found
 }
 
 fn some_nodes(count: usize, least: usize, most: usize, rng: &mut Stream) -> Vec<Endpoint> {
@@ -292,18 +315,20 @@ impl FromStr for Target {
     /// # Errors
     /// If it is none of them.
     fn from_str(text: &str) -> Result<Target, UnknownTarget> {
-        Target::read(text, &mut |_| None)
+        Target::read(text, &|_| false)
     }
 }
 
 impl Target {
-    /// Reads a target as [`from_str`](Target::from_str) does, with further words: those for which
-    /// `own` returns a target.
+    /// Reads a target as [`from_str`](Target::from_str) does, with further, custom words.
     ///
     /// # Errors
     /// If a word has no meaning: returns the word.
-    pub fn read(text: &str, own: &mut dyn FnMut(&str) -> Option<Target>) -> Result<Target, UnknownTarget> {
-        let mut one_word = |text: &str| own(text.trim()).map_or_else(|| one_word(text), Ok);
+    pub(super) fn read(text: &str, is_custom: &dyn Fn(&str) -> bool) -> Result<Target, UnknownTarget> {
+        let one_word = |text: &str| match text.trim() {
+            word if is_custom(word) => Ok(Target::Custom(word.into())),
+            word => one_word(word),
+        };
         let Some(inner) = text.trim().strip_prefix("not(").and_then(|rest| rest.strip_suffix(')')) else {
             return one_word(text);
         };
@@ -351,6 +376,7 @@ impl fmt::Display for Target {
             Target::Clients => f.write_str("clients"),
             Target::Trigger => f.write_str("it"),
             Target::Sender => f.write_str("sender"),
+            Target::Custom(name) => f.write_str(name),
             Target::Not(inner) => write!(f, "not({inner})"),
             Target::Each(targets) => {
                 for (place, target) in targets.iter().enumerate() {
@@ -381,6 +407,15 @@ mod tests {
         let list = |last| Target::Each(vec![Target::Client(client), Target::Each(vec![last])]);
         assert_eq!(list(Target::Node(node)).named(), Some(vec![Endpoint::Client(client), Endpoint::Node(node)]));
         assert_eq!(list(Target::Leader).named(), None);
+    }
+
+    #[test]
+    fn a_custom_target_is_read_once_and_keeps_its_spelling() {
+        let custom = CustomTarget::of_unknown_words("not(boss, n2)").expect("a custom target");
+        let inner = Target::Each(vec![Target::Custom("boss".into()), Target::Node(NodeId::at(1))]);
+        assert_eq!(custom.target, Target::Not(Box::new(inner)));
+        assert_eq!(crate::param::Value::CustomTarget(Box::new(custom)).to_string(), "\"not(boss, n2)\"");
+        assert_eq!(CustomTarget::of_unknown_words("not(leader)"), None);
     }
 
     #[test]

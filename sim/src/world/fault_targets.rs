@@ -147,13 +147,10 @@ impl Core<'_> {
         for param in
             fault.kind.params.iter().filter(|param| matches!(param.shape, Shape::Target | Shape::Nodes | Shape::Groups))
         {
-            let mut read = |texts: &[String]| {
-                let read = |text: &String| Target::read(text, &mut |word| self.named(word, view, rng)).ok();
-                Value::Target(Target::Each(texts.iter().filter_map(read).collect()))
-            };
             let mut value = match fault.args.get(param.name) {
-                Some(Value::Text(text)) => read(std::slice::from_ref(text)),
-                Some(Value::Names(texts)) => read(texts),
+                Some(Value::CustomTarget(custom)) => {
+                    Value::Target(Target::Each(vec![self.resolve_custom(&custom.target, view, rng)]))
+                }
                 Some(value) if !self.kinds.is_empty() => value.clone(),
                 _ => continue,
             };
@@ -167,20 +164,32 @@ impl Core<'_> {
         args
     }
 
-    /// Returns the nodes that a word means now, which may be none. Returns `None` for a standard
-    /// word, such as `leader`, that the protocol does not redefine.
-    fn named(&self, word: &str, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Target> {
+    /// Replaces each custom word in a target by the nodes that it means now.
+    fn resolve_custom(&self, target: &Target, view: &ClusterView<'_>, rng: &mut Stream) -> Target {
+        match target {
+            Target::Custom(word) => self.named(word, view, rng),
+            Target::Not(inner) => Target::Not(Box::new(self.resolve_custom(inner, view, rng))),
+            Target::Each(targets) => {
+                Target::Each(targets.iter().map(|target| self.resolve_custom(target, view, rng)).collect())
+            }
+            standard => standard.clone(),
+        }
+    }
+
+    /// Returns the nodes that a word means now, which may be none. A standard word that the
+    /// protocol redefines, such as `leader`, keeps its usual meaning if it names no node.
+    fn named(&self, word: &str, view: &ClusterView<'_>, rng: &mut Stream) -> Target {
         let (selector, name) = parse_selector(word).unwrap_or((Target::All, word));
         if let Some(kind) = self.kinds.iter().find(|kind| kind.name == name) {
-            return Some(select(&selector, &kind.members, view, rng));
+            return select(&selector, &kind.members, view, rng);
         }
         if name != word
             && let members @ [_, ..] = &self.nodes().named(self, name)[..]
         {
-            return Some(select(&selector, members, view, rng));
+            return select(&selector, members, view, rng);
         }
         let ends: Vec<Endpoint> = self.nodes().named(self, word).into_iter().map(Endpoint::Node).collect();
-        (!ends.is_empty() || word.parse::<Target>().is_err()).then(|| Target::exactly(&ends))
+        word.parse().ok().filter(|_| ends.is_empty()).unwrap_or_else(|| Target::exactly(&ends))
     }
 
     /// In a cluster with node kinds, only replicas are followers.

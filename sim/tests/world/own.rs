@@ -12,6 +12,7 @@ use shaketable_sim::check::invariant::{InvariantViolation, Property};
 use shaketable_sim::facts::{Observation, VoterSet};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault};
 use shaketable_sim::node::{Ctx, Invariants, NoMessage, Node, Op, Recovered};
+use shaketable_sim::param::target::CustomTarget;
 use shaketable_sim::param::{Args, Entry, Raw, RawKind, Value, parse_table_naming};
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::result::Run;
@@ -152,7 +153,7 @@ fn a_name_of_the_protocols_own_means_whom_it_fits_when_the_fault_strikes() {
     }
     // A name that the protocol does not know matches no node.
     let mut args = Args::defaults(named("pause", text("last")).kind.params);
-    args.set("node", Value::Text("boss".to_owned()));
+    args.set("node", Value::CustomTarget(Box::new(CustomTarget::of_unknown_words("boss").expect("a custom target"))));
     assert_eq!(shake(vec![PlannedFault { args, ..named("pause", text("last")) }], Said::default()).0.applied, []);
 }
 

@@ -5,6 +5,7 @@ use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::protocols::PROTOCOL_FAULTS;
 use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::Value;
+use shaketable_sim::param::target::CustomTarget;
 use shaketable_sim::plan::swarm::FaultModel;
 
 use super::sample::{log_uniform, multiple, percent, scale, weighted};
@@ -37,17 +38,16 @@ pub(super) struct Disruptions<'a> {
 /// Creates a fault from parameters in scenario syntax. A target may be a name that only the
 /// protocol knows.
 pub(super) fn fault(kind: &str, params: &[(&'static str, &str)]) -> PlannedFault {
-    let is_custom = |(name, text): &(&str, &str)| {
-        ["node", "from", "to"].contains(name)
-            && !text.starts_with('[')
-            && text.parse::<shaketable_sim::param::target::Target>().is_err()
+    let custom = |(name, text): &(&'static str, &str)| {
+        let is_target = ["node", "from", "to"].contains(name) && !text.starts_with('[');
+        Some((*name, is_target.then(|| CustomTarget::of_unknown_words(text))??))
     };
     let kind = FAULTS.iter().chain(&PROTOCOL_FAULTS).find(|known| known.name == kind).expect("a fault type");
     let plain: Vec<(&str, &str)> =
-        params.iter().map(|param| if is_custom(param) { (param.0, "random") } else { *param }).collect();
+        params.iter().map(|param| if custom(param).is_some() { (param.0, "random") } else { *param }).collect();
     let mut fault = PlannedFault::of(kind, &plain).expect("generated faults are valid");
-    for (name, text) in params.iter().filter(|param| is_custom(param)) {
-        fault.args.set(name, Value::Text((*text).to_owned()));
+    for (name, target) in params.iter().filter_map(custom) {
+        fault.args.set(name, Value::CustomTarget(Box::new(target)));
     }
     fault
 }
