@@ -4,10 +4,10 @@ use serde_json::{Value, json};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::result::Coverage;
-use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::result::remark::RemarkEffect;
 use shaketable_verdicts::result::{Facts, combine, judge};
 
-use super::evidence::{Evidence, UNFINISHED_LIST};
+use super::evidence::Evidence;
 use super::hunt_progress::{CrashSiteResults, Executions, ListProgress, MechanismTotals, PatternResult, Unreached};
 use super::json::numbers;
 use super::needed_faults::NeededFaults;
@@ -15,9 +15,6 @@ use super::properties::add_properties_json;
 use super::summary::{Nondeterminism, Notice};
 use crate::Exit;
 use crate::text::grouped;
-
-/// The kinds of the gaps of tests that cannot be judged.
-const EXCLUSIONS: [&str; 3] = ["excluded-test", "flaky-test", "unfinished-suite"];
 
 /// The result of a hunt: a long search for unknown violations in several scenarios.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -202,7 +199,7 @@ impl Hunted {
             has_stated_excess: self.exceeds_an_assumption(),
             has_valid_run,
             // A gap comes first, because a larger budget may not close it.
-            has_seeds_left: has_valid_run && !has_gap && self.has_gap(&[UNFINISHED_LIST]),
+            has_seeds_left: has_valid_run && !has_gap && self.has_gap(RemarkEffect::LeavesTrials),
             has_gap,
             ..Facts::default()
         };
@@ -221,13 +218,12 @@ impl Hunted {
 
     /// Returns whether some tests of a suite could not be judged.
     pub(crate) fn has_excluded_tests(&self) -> bool {
-        self.has_gap(&EXCLUSIONS)
+        self.has_gap(RemarkEffect::ExcludesTests)
     }
 
     /// Unlike other gaps, the omission of work counts beside known failures and those to review.
-    fn has_gap(&self, kinds: &[&str]) -> bool {
-        let mut gaps = self.grounds.iter().flat_map(|scenario| Remark::all(RemarkClass::Gap, &scenario.coverage));
-        gaps.any(|gap| kinds.contains(&gap.kind.as_str()))
+    fn has_gap(&self, effect: RemarkEffect) -> bool {
+        self.grounds.iter().any(|scenario| Evidence(&scenario.coverage).has_remark(effect))
     }
 
     pub(crate) fn runs(&self) -> u64 {
@@ -245,10 +241,9 @@ impl Hunted {
 impl HuntedScenario {
     pub(crate) fn lacks_evidence(&self) -> bool {
         let is_always_excused = self.exceeded.as_ref().is_some_and(|notice| notice.seeds == self.runs);
-        // With these gaps, the rest of the work may have been tested.
-        let is_partial = |kind: &str| kind == UNFINISHED_LIST || EXCLUSIONS.contains(&kind);
+        // With the other decisive gaps, the rest of the work may have been tested.
         let gaps = Evidence(&self.coverage).decisive_gaps();
-        self.finding == 0 && (is_always_excused || gaps.iter().any(|gap| !is_partial(&gap.kind)))
+        self.finding == 0 && (is_always_excused || gaps.iter().any(|gap| gap.effect == RemarkEffect::PreventsPass))
     }
 
     /// Speed on one core: runs and simulated time for each second of work.

@@ -21,7 +21,7 @@ pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
         for (tint, label, remark) in Evidence(coverage).remark_rows() {
             text += &line(tint, label, &format!("{place}{remark}"));
         }
-        for gap in Evidence(coverage).gaps().iter().filter(|gap| gap.prevents_pass || scenarios.len() <= FEW) {
+        for gap in Evidence(coverage).gaps().iter().filter(|gap| gap.effect.prevents_pass() || scenarios.len() <= FEW) {
             text += &line(Tint::Doubtful, "not tested", &format!("{place}{}", gap.text()));
         }
     }

@@ -74,7 +74,9 @@ fn add_evidence(evidence: &mut EvidenceCounts, fields: &[&str], count: u64) -> O
 fn effect_of(kind: &str) -> RemarkEffect {
     match kind {
         "no-runs" | "unfinished-shard" | "untested-suite" | "too-few-seeds" => RemarkEffect::PreventsPass,
-        "unfinished-list" | "excluded-test" | "flaky-test" | "unfinished-suite" => RemarkEffect::PreventsPass,
+        "unfinished-list" => RemarkEffect::LeavesTrials,
+        "excluded-test" | "flaky-test" | "unfinished-suite" => RemarkEffect::ExcludesTests,
+        "no-candidates" => RemarkEffect::ListedWithoutCandidates,
         "idle-targets" | "unfinished-change" => RemarkEffect::ListedIfAlways,
         "restarted-exit" => RemarkEffect::Counted,
         _ => RemarkEffect::Listed,

@@ -43,10 +43,23 @@ pub enum RemarkEffect {
     Listed,
     /// It is listed only if every passing run makes it.
     ListedIfAlways,
+    /// It is listed only if no run has logged a campaign.
+    ListedWithoutCandidates,
     /// It is listed with the number of times that it was made.
     Counted,
     /// It is listed, and prevents a pass.
     PreventsPass,
+    /// The same, because a list of trials is unfinished. The rest of the work may have been tested.
+    LeavesTrials,
+    /// The same, because some tests cannot be judged. The others may have been tested.
+    ExcludesTests,
+}
+
+impl RemarkEffect {
+    /// Returns whether the result is no pass.
+    pub fn prevents_pass(self) -> bool {
+        matches!(self, Self::PreventsPass | Self::LeavesTrials | Self::ExcludesTests)
+    }
 }
 
 /// A statement that a report shows once, however many runs make it. It changes no run's verdict.
@@ -78,8 +91,6 @@ impl Remark {
     pub const UNFINISHED_CHANGE: &str = "unfinished-change";
     /// The kind of the gap of a wait whose end no client has observed within the recovery bound.
     pub const UNOBSERVED_RECOVERY: &str = "unobserved-recovery";
-    /// The kind of the gap of programs that log no campaign. It applies only if no run has one.
-    pub const NO_CANDIDATES: &str = "no-candidates";
     /// The kind of the gap of programs whose logs do not show that they catch up.
     pub const NO_APPLIED_INDEX: &str = "no-applied-index";
 
@@ -92,6 +103,11 @@ impl Remark {
     /// Creates a gap that prevents a pass.
     pub fn decisive_gap(kind: &str, reason: &str, remedy: &str) -> Remark {
         Remark::new(RemarkClass::Gap, kind, reason, remedy).with(RemarkEffect::PreventsPass)
+    }
+
+    /// Creates the gap of a list of trials that is not finished.
+    pub fn unfinished_list(reason: &str, remedy: &str) -> Remark {
+        Remark::new(RemarkClass::Gap, "unfinished-list", reason, remedy).with(RemarkEffect::LeavesTrials)
     }
 
     /// Sets the effect.

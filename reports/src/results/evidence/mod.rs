@@ -22,12 +22,15 @@ pub(crate) struct Gap {
     pub(crate) kind: String,
     pub(crate) reason: String,
     pub(crate) remedy: String,
-    pub(crate) prevents_pass: bool,
+    pub(crate) effect: RemarkEffect,
 }
 
 const UNINJECTED_FAULT: &str = "uninjected-fault";
 pub(crate) const NO_EFFECTIVE_FAULT: &str = "no-effective-fault";
-pub(crate) const UNFINISHED_LIST: &str = "unfinished-list";
+
+fn prevents_pass_if(condition: bool) -> RemarkEffect {
+    if condition { RemarkEffect::PreventsPass } else { RemarkEffect::Listed }
+}
 
 impl Gap {
     pub(crate) fn is_about_faults(&self) -> bool {
@@ -46,30 +49,30 @@ impl Evidence<'_> {
     }
 
     pub(crate) fn has_unfinished_list(self) -> bool {
-        Remark::all(RemarkClass::Gap, self.0).iter().any(|gap| gap.kind == UNFINISHED_LIST)
+        self.has_remark(RemarkEffect::LeavesTrials)
+    }
+
+    pub(crate) fn has_remark(self, effect: RemarkEffect) -> bool {
+        self.0.evidence.remarks.iter().any(|(remark, _)| remark.effect == effect)
     }
 
     /// Returns the gaps that prevent a pass.
     pub(crate) fn decisive_gaps(self) -> Vec<Gap> {
-        self.gaps().into_iter().filter(|gap| gap.prevents_pass).collect()
+        self.gaps().into_iter().filter(|gap| gap.effect.prevents_pass()).collect()
     }
 
     pub(crate) fn gaps(self) -> Vec<Gap> {
-        let gap = |Remark { kind, reason, remedy, effect, .. }| Gap {
-            kind,
-            reason,
-            remedy,
-            prevents_pass: effect == RemarkEffect::PreventsPass,
-        };
+        let gap = |Remark { kind, reason, remedy, effect, .. }| Gap { kind, reason, remedy, effect };
         let counts = &self.0.evidence;
         let has_candidate = self.0.milestones.get("candidate").is_some_and(|&matches| matches > 0);
         let applies = |remark: &Remark| match remark.effect {
             RemarkEffect::ListedIfAlways => counts.remarks.get(remark) == counts.passed,
-            _ => !(has_candidate && remark.kind == Remark::NO_CANDIDATES),
+            RemarkEffect::ListedWithoutCandidates => !has_candidate,
+            _ => true,
         };
         let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().filter(applies).map(gap);
         if counts.passed == 0 {
-            return remarked.filter(|gap| gap.prevents_pass).collect();
+            return remarked.filter(|gap| gap.effect.prevents_pass()).collect();
         }
         // No change of the faults would help such a suite.
         let is_explained = remarked.clone().any(|gap| gap.kind == Remark::UNTESTED_SUITE);
@@ -139,7 +142,7 @@ impl Evidence<'_> {
         if self.0.evidence.passed == 0 && self.gaps().is_empty() {
             return;
         }
-        let gap = |gap: &Gap| json!({ "kind": gap.kind, "reason": gap.reason, "remedy": gap.remedy, "prevents-pass": gap.prevents_pass });
+        let gap = |gap: &Gap| json!({ "kind": gap.kind, "reason": gap.reason, "remedy": gap.remedy, "prevents-pass": gap.effect.prevents_pass() });
         let (evaluated, properties) = self.properties(|_| true);
         object["evidence"] = json!({
             "passing-runs": self.0.evidence.passed,
@@ -191,7 +194,7 @@ impl Evidence<'_> {
             kind: NO_EFFECTIVE_FAULT.to_owned(),
             reason: reason.to_owned(),
             remedy: remedy.to_owned(),
-            prevents_pass,
+            effect: prevents_pass_if(prevents_pass),
         };
         (self.0.evidence.fault_acted == 0).then_some(gap)
     }
@@ -214,7 +217,7 @@ impl Evidence<'_> {
             kind: "no-workload".to_owned(),
             reason: format!("only {checked} were checked"),
             remedy: "add clients, test commands or assertions".to_owned(),
-            prevents_pass: false,
+            effect: RemarkEffect::Listed,
         })
     }
 
@@ -240,7 +243,7 @@ impl Evidence<'_> {
             kind: kind.to_owned(),
             reason: format!("{reason} in {} of {}", grouped(missing), counted(planned, "passing run")),
             remedy: remedy.to_owned(),
-            prevents_pass: self.0.evidence.requires_completion && completed == 0,
+            effect: prevents_pass_if(self.0.evidence.requires_completion && completed == 0),
         })
     }
 
@@ -253,7 +256,9 @@ impl Evidence<'_> {
             kind: "tests-before-faults".to_owned(),
             reason: format!("in {}, the tests ended before the first fault", counted(early, "run")),
             remedy: "repeat them in a loop".to_owned(),
-            prevents_pass: self.0.evidence.requires_fault && early >= self.0.evidence.fault_acted && !has_later_checks,
+            effect: prevents_pass_if(
+                self.0.evidence.requires_fault && early >= self.0.evidence.fault_acted && !has_later_checks,
+            ),
         })
     }
 
@@ -262,7 +267,7 @@ impl Evidence<'_> {
             kind: "unchecked-durability".to_owned(),
             reason: "no run checked that acknowledged data survives a stop".to_owned(),
             remedy: "stop the program later than `durable-within` after a write, or use the workload `set`".to_owned(),
-            prevents_pass: false,
+            effect: RemarkEffect::Listed,
         })
     }
 
@@ -273,7 +278,9 @@ impl Evidence<'_> {
             kind: "unevaluated-properties".to_owned(),
             reason: format!("{} of {} properties have no result", grouped(all - evaluated), grouped(all)),
             remedy: "add runs, faults or operations that reach them".to_owned(),
-            prevents_pass: self.0.evidence.requires_completion && assertions > 0 && evaluated_assertions == 0,
+            effect: prevents_pass_if(
+                self.0.evidence.requires_completion && assertions > 0 && evaluated_assertions == 0,
+            ),
         })
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::text::first_items;
-use shaketable_sim::result::remark::Remark;
+use shaketable_sim::result::remark::{Remark, RemarkEffect};
 use shaketable_sim::result::{NeverStruck, Obstacle};
 
 use super::{Evidence, Gap, UNINJECTED_FAULT};
@@ -37,7 +37,7 @@ impl Evidence<'_> {
                 }
                 (_, remedy) => remedy.unwrap_or_else(|| format!("correct the fault, or {WAIVER}")),
             },
-            prevents_pass: true,
+            effect: RemarkEffect::PreventsPass,
         })
     }
 
@@ -76,7 +76,7 @@ impl Evidence<'_> {
                 kind: "skipped-fault".to_owned(),
                 reason: format!("fault {} ({}) {what} in {seeds}{link} {}", fault.number, fault.kind, fault.reason),
                 remedy: self.remedy_for(fault).unwrap_or_else(|| "correct the fault".to_owned()),
-                prevents_pass: false,
+                effect: RemarkEffect::Listed,
             }
         };
         skipped.chunk_by(|(one, _), (other, _)| one.number == other.number).map(gap).collect()
@@ -95,7 +95,7 @@ impl Evidence<'_> {
             kind: EXEMPT.to_owned(),
             reason: format!("the recovery of {which}{share}, which a permanent fault or lost data exempts"),
             remedy: "to check it, let such faults end".to_owned(),
-            prevents_pass: false,
+            effect: RemarkEffect::Listed,
         })
     }
 

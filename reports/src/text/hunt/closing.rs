@@ -2,12 +2,12 @@
 
 use shaketable_sim::base::text::and_more;
 use shaketable_sim::base::time::Span;
-use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 
 use super::finding::WIDTH;
 use super::{is_to_review, sentence, unusable_runs};
 use crate::program::line_width;
-use crate::results::evidence::{Evidence, NO_EFFECTIVE_FAULT, UNFINISHED_LIST};
+use crate::results::evidence::{Evidence, NO_EFFECTIVE_FAULT};
 use crate::results::hunt::{Hunted, HuntedScenario};
 use crate::results::hunt_progress::ListProgress;
 use crate::text::cells::{faint, labelled, plain};
@@ -155,14 +155,14 @@ fn remarks(hunted: &Hunted) -> Vec<Note> {
             let is_shown = match gap.kind.as_str() {
                 // It describes only the passing runs.
                 NO_EFFECTIVE_FAULT if scenario.finding > 0 => false,
-                UNFINISHED_LIST => hunted.remaining_runs == 0,
-                _ if gap.prevents_pass => true,
+                _ if gap.effect == RemarkEffect::LeavesTrials => hunted.remaining_runs == 0,
+                _ if gap.effect.prevents_pass() => true,
                 // Generated faults always leave some runs without service.
                 "incomplete-workload" => coverage.evidence.workload_completed <= coverage.evidence.passed / 2,
                 kind => !ROUTINE_GAPS.contains(&kind),
             };
             let note = (Tint::Doubtful, "not tested", format!("{place}{}", gap.text()));
-            all.extend(is_shown.then_some(((gap.kind, gap.prevents_pass), note)));
+            all.extend(is_shown.then_some(((gap.kind, gap.effect.prevents_pass()), note)));
         }
     }
     let similar = groups(&all, |(kind, _)| kind.clone()).into_iter();

@@ -4,7 +4,7 @@ use shaketable_sim::base::id::NodeId;
 use shaketable_sim::facts::Enforcement;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::result::Coverage;
-use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 
 use crate::programs::keys::READY_AFTER_HEAL;
 use crate::programs::machine::traffic::DATA;
@@ -91,13 +91,18 @@ fn add_consensus_gaps(program: &Program, coverage: &mut Coverage) {
     };
     let epoch = r"`(?<epoch>\d+)` to the pattern `leader`";
     add(checks.one_leader == Enforcement::Ignored, "no-epochs", "one leader for each epoch", epoch);
-    let roles = "the patterns `candidate` and `follower`";
-    add(checks.rejoin == Enforcement::Ignored, Remark::NO_CANDIDATES, "that no member remains a candidate", roles);
     let lacks_index = program.patterns_named(APPLIED.0).next().is_none();
     add(lacks_index, Remark::NO_APPLIED_INDEX, "that every member catches up", "the pattern `applied`");
+    let no_candidates = |reason, remedy| {
+        Remark::new(RemarkClass::Gap, "no-candidates", reason, remedy).with(RemarkEffect::ListedWithoutCandidates)
+    };
+    if checks.rejoin == Enforcement::Ignored {
+        let remedy = "add the patterns `candidate` and `follower` in [program.log]";
+        no_candidates("that no member remains a candidate", remedy).add_to(coverage);
+    }
     if coverage.milestones.get("candidate") == Some(&0) {
         let reason = "that no member remains a candidate, because the pattern `candidate` matched no log line";
         let remedy = "correct it in [program.log], or add a fault that causes an election";
-        Remark::new(RemarkClass::Gap, Remark::NO_CANDIDATES, reason, remedy).add_to(coverage);
+        no_candidates(reason, remedy).add_to(coverage);
     }
 }

@@ -133,7 +133,7 @@ impl Lane {
                 (0, 1..) => "the remaining patterns and crash sites",
                 (0, 0) => "the remaining lost responses",
             };
-            Remark::decisive_gap("unfinished-list", reason, &remedy).add_to(coverage);
+            Remark::unfinished_list(reason, &remedy).add_to(coverage);
         }
         let mut add =
             |class, kind, reason: &str, remedy: &str| Remark::new(class, kind, reason, remedy).add_to(coverage);

@@ -4,7 +4,7 @@ use shaketable_reports::counted;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::Abort;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::result::remark::{Remark, RemarkClass};
+use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 use shaketable_verdicts::suite::{Baseline, Message, Start, Status, Test};
 
 use crate::programs::explain::controls::Examination;
@@ -95,7 +95,9 @@ impl Examination<'_> {
     /// own test.
     pub(super) fn report_exclusion(&mut self, kind: &str, reason: &str, remedy: &str) {
         if !self.run_control.is_saved_case {
-            self.prevent_pass(kind, reason, remedy);
+            Remark::new(RemarkClass::Gap, kind, reason, remedy)
+                .with(RemarkEffect::ExcludesTests)
+                .add_to(&mut self.outcome.coverage);
         }
     }
 
@@ -226,6 +228,6 @@ fn describe_traffic(run: &mut Examination<'_>, observed: &Observed) {
     }
     if let omitted @ 1.. = observed.requests.omitted {
         let reason = format!("{} beyond the limit of a hunt", counted(omitted, "write"));
-        run.prevent_pass("unfinished-list", &reason, "select fewer tests");
+        Remark::unfinished_list(&reason, "select fewer tests").add_to(&mut run.outcome.coverage);
     }
 }
