@@ -5,6 +5,9 @@
 //! holds their values, and reads and writes that struct. Writing destructures it without `..`, so
 //! that the compiler reports a field that is not written.
 
+use std::any::Any;
+use std::sync::Arc;
+
 use crate::base::rng::Seed;
 use crate::base::time::Span;
 use crate::faults::PlannedFault;
@@ -67,6 +70,9 @@ pub struct Plan {
     pub states: bool,
     /// The point from which randomness is drawn from another seed, if there is one.
     pub fork: Option<Fork>,
+    /// What the host of the nodes adds to this execution, in a type of its own. The world does not
+    /// read it, and no file states it.
+    pub directions: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 /// The point where a run leaves the course that its seed would take, as a
@@ -107,6 +113,7 @@ impl Plan {
             columns: Vec::new(),
             states: false,
             fork: None,
+            directions: None,
         }
     }
 }

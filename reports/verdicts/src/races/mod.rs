@@ -84,7 +84,7 @@ pub struct Execution {
 }
 
 /// How a serial order is executed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Variant {
     /// From the same moment as the trial.
     Same,
@@ -97,7 +97,7 @@ pub enum Variant {
 }
 
 /// A control run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Control {
     /// One request after the other, beginning with the one at this index.
     Serial(usize, Variant),

@@ -108,27 +108,3 @@ pub(crate) fn enable_crash_sites(args: &mut Args) {
 pub(crate) fn has_crash_sites(args: &Args) -> bool {
     args.get(CRASH_SITES.name) == Some(&Value::Flag(true))
 }
-
-/// The node whose exit aborts a control run. No scenario can have this key.
-#[cfg(feature = "programs")]
-pub(in crate::programs) const SUSPECT: &str = "suspect of a control run";
-
-/// The error that a rehearsal of the templates has found. No scenario can have this key.
-#[cfg(feature = "programs")]
-pub(in crate::programs) const TEMPLATE_ERROR: &str = "error of a template";
-
-/// Makes a control run without faults repeat its suite as load. No scenario can have this key.
-#[cfg(feature = "programs")]
-pub(in crate::programs) const SUITE_AS_LOAD: &str = "suite as load";
-
-/// Makes a control run start `during` again at its heal. No scenario can have this key.
-#[cfg(feature = "programs")]
-pub(in crate::programs) const RETEST: &str = "second start of during";
-
-/// The control run of a race, as JSON. No scenario can have this key.
-#[cfg(feature = "programs")]
-pub(in crate::programs) const RACE_CONTROL: &str = "control of a race";
-
-/// The requests and the steps of a race, as JSON. No scenario can have this key.
-#[cfg(feature = "programs")]
-pub(in crate::programs) const RACE_SCRIPT: &str = "script of a race";

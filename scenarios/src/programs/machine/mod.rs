@@ -17,6 +17,7 @@
 pub(crate) mod branch;
 pub(super) mod config;
 pub(super) mod diagnosis;
+pub(super) mod directions;
 mod faults;
 pub(super) mod guest;
 pub(super) mod history;

@@ -7,6 +7,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Setting;
 
 use crate::programs::keys::search::REVIEW;
+use crate::programs::machine::directions::Probe;
 use crate::programs::machine::inputs::images;
 use crate::programs::spec::program::Program;
 use crate::programs::workload::test_commands::driver;
@@ -29,7 +30,9 @@ pub(super) fn of(program: &Program, setting: &Setting<'_>) -> String {
         }
     }
     let faults: Vec<String> = plan.faults.iter().map(describe_fault).collect();
-    let mut plan = Plan { faults: Vec::new(), ..plan.clone() };
+    // The other directions follow from the rest of the key.
+    let probe = Probe::of(plan);
+    let mut plan = Plan { faults: Vec::new(), directions: None, ..plan.clone() };
     plan.check.disabled = None;
     plan.clients.mix = sorted(&plan.clients.mix);
     if driver(program) != Driver::Clients {
@@ -41,7 +44,7 @@ pub(super) fn of(program: &Program, setting: &Setting<'_>) -> String {
     let layers: Vec<&str> = program.layers.iter().map(|(_, copy)| copy.digest.as_str()).collect();
     let host =
         (&program.paths.base, &program.paths.searched, &program.mounts, images(program), layers, &program.redaction);
-    format!("{:?}", (seed, workload.name, args, plan, faults, script, host))
+    format!("{:?}", (seed, workload.name, args, plan, probe, faults, script, host))
 }
 
 fn sorted(args: &Args) -> Args {

@@ -4,7 +4,6 @@ mod cache_key;
 mod recordings;
 mod value_sizes;
 
-use std::borrow::Cow;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -29,7 +28,7 @@ use shaketable_verdicts::suite::Test;
 use self::value_sizes::ValueSizes;
 use super::explain::{cause, controls, evidence, provenance, remarks, requests, trace_names, versions};
 use super::keys::SYNC_STARTUP;
-use super::keys::search::{RACE_SCRIPT, TEMPLATE_ERROR};
+use super::machine::directions::{Directions, Probe};
 use super::machine::inputs::{self, Tracker};
 use super::machine::{observer, payloads, refusals, snapshots};
 use super::spec::program::Program;
@@ -153,14 +152,10 @@ impl Runtime for Supervised {
     ) -> Run<AnyService> {
         #[cfg(unix)]
         super::explain::host_causes::note_start();
-        let mut args = Cow::Borrowed(setting.args);
-        if let Some(error) = self.inputs.track(|| self.template_error(setting)) {
-            args.to_mut().set(TEMPLATE_ERROR, Value::Text(error));
-        }
-        if let Some(script) = self.race_script(protocol, setting, trace.is_some() || watch.is_some()) {
-            args.to_mut().set(RACE_SCRIPT, script);
-        }
-        let setting = &Setting { args: &args, ..*setting };
+        let template_error = self.inputs.track(|| self.template_error(setting));
+        let race = self.race_script(protocol, setting, trace.is_some() || watch.is_some());
+        let plan = &Directions { probe: Probe::of(setting.plan), template_error, race }.add_to(setting.plan.clone());
+        let setting = &Setting { plan, ..*setting };
         let usage = snapshots::Usage::begin();
         let run = || match trace {
             Some(sink) => {
@@ -184,9 +179,9 @@ impl Runtime for Supervised {
 
     /// Its machines must be tracked like those of other runs, or they share no snapshot with them.
     fn checkpoint(&self, protocol: &ProtocolType, setting: &Setting<'_>, events: u64) -> Checkpoint {
-        let mut args = setting.args.clone();
-        self.race_script(protocol, setting, false).into_iter().for_each(|script| args.set(RACE_SCRIPT, script));
-        self.inputs.track(|| InProcess.checkpoint(protocol, &Setting { args: &args, ..*setting }, events))
+        let race = self.race_script(protocol, setting, false);
+        let plan = &Directions { race, ..Directions::of(setting.plan) }.add_to(setting.plan.clone());
+        self.inputs.track(|| InProcess.checkpoint(protocol, &Setting { plan, ..*setting }, events))
     }
 
     fn consensus_liveness(&self) -> Vec<&'static str> {

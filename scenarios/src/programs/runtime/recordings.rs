@@ -6,13 +6,13 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use shaketable_sim::param::Value;
+use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::{ProtocolType, Setting};
 use shaketable_sim::result::Diagnosis;
 
 use super::{Supervised, cache_key};
 use crate::guard;
-use crate::programs::keys::search::RACE_CONTROL;
+use crate::programs::machine::directions::Probe;
 use crate::programs::machine::inputs::Tracker;
 use crate::programs::machine::races::{Recording, Script};
 use crate::programs::machine::suite::Observed;
@@ -45,22 +45,21 @@ impl Supervised {
         }
     }
 
-    /// Returns the script of a run as JSON, if it has a race and the suite sends its requests.
+    /// Returns the script of a run, if it has a race and the suite sends its requests.
     pub(super) fn race_script(
         &self,
         protocol: &ProtocolType,
         setting: &Setting<'_>,
         is_observed: bool,
-    ) -> Option<Value> {
+    ) -> Option<Arc<Script>> {
         let trial = RaceTrial::of(setting.args)?;
-        let mut args = RaceTrial::set(None, setting.args);
-        args.remove(RACE_CONTROL);
-        let recording = self.recording(protocol, &Setting { args: &args, ..*setting }, is_observed)?;
-        let control =
-            setting.args.get(RACE_CONTROL).and_then(|_| serde_json::from_str(setting.args.text(RACE_CONTROL)).ok());
-        Some(Value::Text(
-            serde_json::to_string(&Script::new(&trial, control, &recording)?).expect("a script is plain data"),
-        ))
+        let args = &RaceTrial::set(None, setting.args);
+        let (control, plan) = match Probe::of(setting.plan) {
+            Some(Probe::Race(control)) => (Some(control), &Plan { directions: None, ..setting.plan.clone() }),
+            _ => (None, setting.plan),
+        };
+        let recording = self.recording(protocol, &Setting { plan, args, ..*setting }, is_observed)?;
+        Script::new(&trial, control, &recording).map(Arc::new)
     }
 
     fn recording(&self, protocol: &ProtocolType, setting: &Setting<'_>, is_observed: bool) -> Option<Arc<Recording>> {

@@ -4,7 +4,6 @@ use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check;
 use shaketable_sim::check::Violation;
 use shaketable_sim::faults::Start;
-use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::result::properties::PropertyState;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
@@ -16,7 +15,8 @@ use shaketable_verdicts::controls::pass::{Control, Facts, Retest, Verdict};
 use super::Examination;
 use crate::programs::explain::suite;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
-use crate::programs::keys::search::{COMMAND_WINDOW, RETEST, SUSPECT};
+use crate::programs::keys::search::COMMAND_WINDOW;
+use crate::programs::machine::directions::Probe;
 use crate::programs::machine::overtime::CONTROL_WAIT;
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, Kind, TestCommand};
@@ -42,8 +42,8 @@ pub(super) fn review(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     let verdict = loop {
         let answer = match review.step() {
             Step::Run(Control::KeepsRunning(exit)) => {
-                let args = run.args_with(SUSPECT, Value::Count(exits[exit].node.index() as u64));
-                run.execute(run.without_faults(), args)?.verdict == check::Verdict::Pass
+                let plan = Probe::Suspect(exits[exit].node).add_to(run.without_faults());
+                run.execute(plan, run.args())?.verdict == check::Verdict::Pass
             }
             Step::Run(Control::SuitePasses) => {
                 suite::judge(run)?;
@@ -125,7 +125,7 @@ impl<'a> Examination<'a> {
             }
         };
         let Some(plan) = plan else { return Ok(false) };
-        let control = self.execute(with_later_heal(plan, heal, delay), self.args_with(RETEST, Value::Flag(true)))?;
+        let control = self.execute(Probe::Retest.add_to(with_later_heal(plan, heal, delay)), self.args())?;
         Ok(control.history.len() > 1 && has_passed_last(&control, &test.id))
     }
 

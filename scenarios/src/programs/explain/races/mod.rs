@@ -10,14 +10,13 @@ use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::text::and_more;
 use shaketable_sim::check;
 use shaketable_sim::check::Violation;
-use shaketable_sim::param::Value;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::spec::history::Outcome;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::races::{Control, Execution, Masks, Race, Status, TrialResult, Variant, Verdict, is_within};
 
 use super::controls::Examination;
-use crate::programs::keys::search::RACE_CONTROL;
+use crate::programs::machine::directions::Probe;
 use crate::programs::machine::races::{Obstacle, Phase, Trial};
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::text::printable;
@@ -246,8 +245,8 @@ impl Examination<'_> {
     fn race_control(&mut self, trial: &RaceTrial, control: Control) -> Result<Option<Execution>, Cancelled> {
         // The trials of a pair share their serial orders through the cache.
         let hold = trial.hold.clone().filter(|_| control == Control::Patient);
-        let mut args = RaceTrial::set(Some(&RaceTrial { pair: trial.pair.clone(), hold }), self.setting.args);
-        args.set(RACE_CONTROL, Value::Text(serde_json::to_string(&control).expect("a control is plain data")));
+        let args = RaceTrial::set(Some(&RaceTrial { pair: trial.pair.clone(), hold }), self.setting.args);
+        let plan = Probe::Race(control).add_to(self.setting.plan.clone());
         let Seed(seed) = self.setting.seed;
         let seed = match control {
             Control::Serial(_, Variant::OtherStartup) => {
@@ -255,7 +254,7 @@ impl Examination<'_> {
             }
             _ => seed,
         };
-        let outcome = self.execute_seed(self.setting.plan.clone(), args, Seed(seed))?;
+        let outcome = self.execute_seed(plan, args, Seed(seed))?;
         Ok(Observed::of(&outcome.diagnosis)
             .and_then(|observed| Some(observed.race.as_ref()?.as_ref().ok()?.execution.clone())))
     }

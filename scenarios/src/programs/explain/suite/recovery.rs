@@ -1,7 +1,6 @@
 //! Judges a run in which a suite was the load.
 
 use shaketable_sim::base::time::Instant;
-use shaketable_sim::param::Value;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::result::remark::RemarkClass;
@@ -11,7 +10,7 @@ use shaketable_verdicts::suite::{Start, Test};
 
 use super::Finding;
 use crate::programs::explain::controls::Examination;
-use crate::programs::keys::search::SUITE_AS_LOAD;
+use crate::programs::machine::directions::Probe;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::runtime::Cancelled;
 use crate::runtime::cause::{Occasion, SuiteCause, subject};
@@ -84,8 +83,8 @@ fn describe(last: &Attempt, test: Test, others: u64, reason: Reason) -> Finding 
 
 impl Examination<'_> {
     fn repeated_starts(&mut self, titles: &[Test]) -> Result<Vec<Start>, Cancelled> {
-        let args = self.args_with(SUITE_AS_LOAD, Value::Flag(true));
-        Ok(starts_since(&self.execute(self.without_faults(), args)?, Instant::ZERO, titles))
+        let plan = Probe::SuiteAsLoad.add_to(self.without_faults());
+        Ok(starts_since(&self.execute(plan, self.args())?, Instant::ZERO, titles))
     }
 
     /// Restarts the application's services at the heal, and returns the starts after that.

@@ -18,14 +18,13 @@ use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{ClockPlan, Plan};
 
+use super::directions::{Directions, Probe};
 use super::history::{self, RecordedHistory};
 use super::io::Action;
 use super::races::Script;
 use super::{inputs, observer};
 use crate::programs::keys::operations::value_size;
-use crate::programs::keys::search::{
-    COMMAND_WINDOW, RACE_SCRIPT, Reseed, SUSPECT, TEMPLATE_ERROR, clock_readers, has_crash_sites, reseeds, test_key,
-};
+use crate::programs::keys::search::{COMMAND_WINDOW, Reseed, clock_readers, has_crash_sites, reseeds, test_key};
 use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
 use crate::programs::spec::consensus::MEMBER;
 use crate::programs::spec::program::{Program, Software, intern};
@@ -65,7 +64,7 @@ pub(in crate::programs) struct Config {
     pub(in crate::programs) suspect: Option<NodeId>,
     /// The error with which the first operation ends the run, if a template does not work.
     pub(in crate::programs) template_error: Option<String>,
-    pub(super) race: Option<Rc<Script>>,
+    pub(super) race: Option<Arc<Script>>,
     /// Whether it is the run of a suite whose requests a race may need.
     pub(super) records_requests: bool,
     pub(super) checks_restart_loops: bool,
@@ -100,6 +99,7 @@ fn request_trigger(fault: &PlannedFault) -> Option<&'static str> {
 
 impl Config {
     pub(in crate::programs) fn new(program: &Arc<Program>, args: &Args, plan: &Plan) -> Config {
+        let Directions { probe, template_error, race } = Directions::of(plan);
         Config {
             program: Arc::clone(program),
             nodes: plan.nodes,
@@ -111,9 +111,9 @@ impl Config {
                 (Some(&Value::Span(window)), Some(heal)) if Instant::ZERO + window < heal.at => Some(window),
                 _ => None,
             },
-            suspect: args.get(SUSPECT).map(|_| NodeId::at(args.count(SUSPECT) as usize)),
-            template_error: args.get(TEMPLATE_ERROR).map(|_| args.text(TEMPLATE_ERROR).to_owned()),
-            race: args.get(RACE_SCRIPT).and_then(|_| serde_json::from_str(args.text(RACE_SCRIPT)).ok()).map(Rc::new),
+            suspect: if let Some(Probe::Suspect(node)) = probe { Some(node) } else { None },
+            template_error,
+            race,
             records_requests: test_key(args, RACE).is_none()
                 && plan.faults.iter().all(|fault| fault.kind.name == "exec"),
             checks_restart_loops: plan.heal.is_some() && plan.check.enables(READY_AFTER_HEAL.0),

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::mem::take;
 use std::net::SocketAddrV4;
-use std::rc::{Rc, Weak};
+use std::rc::Weak;
+use std::sync::Arc;
 
 use shaketable_guest::{ExitStatus, Job, Packet, TcpClient};
 use shaketable_sim::base::id::NodeId;
@@ -91,7 +92,7 @@ enum Query {
 }
 
 pub(in crate::programs) struct Driver {
-    script: Rc<Script>,
+    script: Arc<Script>,
     /// The index of the present step, and when it has begun.
     step: usize,
     since: Option<Instant>,
@@ -121,11 +122,11 @@ fn wake(machine: NodeId) -> Action {
 
 impl Driver {
     /// `withheld` is the data that the suite was about to send.
-    pub(super) fn new(script: &Rc<Script>, withheld: &[u8]) -> Driver {
+    pub(super) fn new(script: &Arc<Script>, withheld: &[u8]) -> Driver {
         let is_recorded = script.requests.iter().any(|request| request.bytes.starts_with(withheld));
         let reason = "the suite has not repeated its requests".to_owned();
         Driver {
-            script: Rc::clone(script),
+            script: Arc::clone(script),
             step: 0,
             since: None,
             activity: None,
@@ -191,7 +192,7 @@ impl Driver {
         io: &mut Io<'_>,
     ) -> (Vec<Packet>, Instant) {
         self.read_responses(io);
-        let script = Rc::clone(&self.script);
+        let script = Arc::clone(&self.script);
         while self.result.is_none() {
             let Some(step) = script.steps.get(self.step) else {
                 self.result = Some(Ok(self.trial()));

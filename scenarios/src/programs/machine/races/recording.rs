@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
-use serde::{Deserialize, Serialize};
 use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_verdicts::races::Status;
@@ -23,7 +22,7 @@ const MAX_STATEMENTS: usize = 1_000;
 pub(super) type Server = (usize, u16);
 
 /// A request as it can be sent again.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone)]
 pub(super) struct Request {
     pub(super) server: Server,
     pub(super) bytes: Vec<u8>,
@@ -33,7 +32,7 @@ pub(super) struct Request {
     pub(super) duration: Span,
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone)]
 pub(super) struct Database {
     pub(super) server: Server,
     pub(super) login: Login,

@@ -1,6 +1,5 @@
 //! The steps of a trial and of its control runs.
 
-use serde::{Deserialize, Serialize};
 use shaketable_sim::base::time::Span;
 use shaketable_verdicts::races::{Control, Variant};
 
@@ -18,7 +17,7 @@ const SLOW: Span = Span::millis(7);
 const SLOWER: Span = Span::millis(310);
 
 /// The indexes are those of the two requests.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone)]
 pub(super) enum Step {
     /// Wait until the application has stopped writing.
     Settle,
@@ -39,7 +38,7 @@ pub(super) enum Step {
     AwaitResponses,
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone)]
 pub(in crate::programs) struct Script {
     /// The segment of the suite with which the first request begins.
     pub(super) position: u64,

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use serde::{Deserialize, Serialize};
 use shaketable_reports::traffic::live::{Decoded, LiveDecoder, names_credential};
 
 use super::kinds::{self, Class, Classifier};
@@ -27,7 +26,7 @@ pub(in crate::programs) struct Messages {
 }
 
 /// The account of a connection to PostgreSQL.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone)]
 pub(in crate::programs) struct Login {
     pub(in crate::programs) user: String,
     pub(in crate::programs) database: String,

@@ -12,7 +12,8 @@ use shaketable_sim::plan::workload::hosted::{CommandSchedule, CommandStep, Comma
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::spec::history::{History, Operation, Outcome};
 
-use crate::programs::keys::search::{COMMAND_WINDOW, RETEST};
+use crate::programs::keys::search::COMMAND_WINDOW;
+use crate::programs::machine::directions::Probe;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::operation::{Commands, Ending, Start};
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, Kind, LONG_WITHIN, Launch, Tests, stated_template};
@@ -89,7 +90,7 @@ impl Schedule {
             longest_pause: Span::nanos(window.as_nanos() / rng.between(PAUSES.0, PAUSES.1) * 2).min(LONGEST_PAUSE),
             is_singleton: driver == Some(Kind::Singleton),
             has_drivers: driver.is_some(),
-            is_retest: setting.args.get(RETEST).is_some(),
+            is_retest: Probe::of(setting.plan) == Some(Probe::Retest),
             protects_commands: program.discovery.protects_commands
                 && intends_finally
                 && seed.0 % UNPROTECTED_INTERVAL != UNPROTECTED_INTERVAL - 1,

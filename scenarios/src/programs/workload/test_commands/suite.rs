@@ -13,7 +13,7 @@ use shaketable_sim::plan::workload::hosted::{CommandSchedule, CommandStep, Comma
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::spec::history::{History, Outcome};
 
-use crate::programs::keys::search::SUITE_AS_LOAD;
+use crate::programs::machine::directions::Probe;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::operation::{Commands, Ending, Start};
 use crate::runtime::requests::selects_request;
@@ -28,7 +28,7 @@ const CHECKS: [Span; 2] = [Span::secs(5), Span::secs(180)];
 /// Returns whether a run uses its suite as load.
 pub(in crate::programs) fn is_load(setting: &Setting<'_>) -> bool {
     let mut faults = setting.plan.faults.iter().filter(|fault| fault.kind.name != "exec");
-    setting.args.get(SUITE_AS_LOAD).is_some() || faults.any(|fault| !selects_request(fault))
+    Probe::of(setting.plan) == Some(Probe::SuiteAsLoad) || faults.any(|fault| !selects_request(fault))
 }
 
 pub(super) struct SuiteSchedule {
