@@ -4,7 +4,7 @@
 use shaketable_protocols::paxos;
 use shaketable_protocols::raft;
 use shaketable_sim::check::Verdict;
-use shaketable_sim::check::linearizable::{Budget, Linearizability, judge};
+use shaketable_sim::check::linearizable::{Budget, Linearizability, check};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{HistoryCheck, Plan};
 use shaketable_sim::protocol::{AnyService, ProtocolType};
@@ -38,7 +38,7 @@ fn isolation_is_judged_as_a_search_for_an_order_of_all_transactions_judges_it_sa
     {
         for seed in 0..scaled(20, 80) {
             let run = lasting_leader(protocol, &plan, bug, seed);
-            let searched = judge(&run.history, Budget { states: 10_000_000, bytes: 1 << 30 });
+            let searched = check(&run.history, Budget { states: 10_000_000, bytes: 1 << 30 });
             match (&run.verdict, searched) {
                 (Verdict::Pass, Linearizability::Linearizable { .. }) => {}
                 (Verdict::Violation(found), Linearizability::Violation(_)) if found.check == "isolation" => {

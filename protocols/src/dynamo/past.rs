@@ -74,8 +74,8 @@ pub struct Past {
 
 /// In a handoff and its acknowledgement: the epoch of the sender's ring.
 ///
-/// The public messages cannot get a new field, so it travels in [`Past`]. It is no part of the
-/// vector's value: all epochs compare equal.
+/// It travels in the [`Past`] that the acknowledgement repeats, but is no part of the vector's
+/// value: all epochs compare equal.
 #[derive(Clone, Copy, Default)]
 pub(super) struct HandoffEpoch(pub(super) Option<(u64, NodeId)>);
 

@@ -7,8 +7,6 @@
 //! - That version may be withdrawn for an older one, if a later attempt at the same write settles
 //!   on a lower tag. No client was answered with a version that is withdrawn.
 
-use std::panic::{RefUnwindSafe, UnwindSafe};
-
 use crate::shared::nested_map::NestedMap;
 
 use shaketable_sim::base::id::{ClientId, Key, OpId};
@@ -25,7 +23,8 @@ use super::types::{Ballot, Proposal, Record, Tag};
 #[derive(Clone, Debug)]
 pub struct Replica<V> {
     objects: KeyMap<Object>,
-    writes: Writes<V>,
+    /// The writes of all keys. Those of a client arrive nearly in order, so they share one list.
+    writes: NestedMap<ClientId, (u32, Key), Write<V>>,
     /// Every change, in order, for the invariants and the digests.
     changes: Vec<(Key, OpId)>,
 }
@@ -37,14 +36,6 @@ struct Object {
     /// The write of each tag. Invariant: it names the accepted versions of `writes`, and no others.
     order: Map<Tag, OpId>,
 }
-
-/// The writes of all keys. Those of a client arrive nearly in order, so they share one list.
-#[derive(Clone, Debug)]
-struct Writes<V>(NestedMap<ClientId, (u32, Key), Write<V>>);
-
-// `Replica` was released with the auto traits of a `BTreeMap`, which need less of `V`.
-impl<V> Unpin for Writes<V> {}
-impl<V: RefUnwindSafe> UnwindSafe for Writes<V> {}
 
 fn position(key: Key, op: OpId) -> (ClientId, (u32, Key)) {
     (op.client, (op.seq, key))
@@ -73,8 +64,7 @@ impl<V: Data + Eq> Replica<V> {
         if records.is_empty() && !disk.first_boot && !torn {
             return Err("the journal is empty: the disk was lost, including versions and promises");
         }
-        let mut replica =
-            Replica { objects: KeyMap::default(), writes: Writes(NestedMap::default()), changes: Vec::new() };
+        let mut replica = Replica { objects: KeyMap::default(), writes: NestedMap::default(), changes: Vec::new() };
         for record in records {
             match record {
                 Stored::Intact(record) => content(record).into_iter().for_each(|record| replica.apply(record)),
@@ -99,12 +89,12 @@ impl<V: Data + Eq> Replica<V> {
 
     /// Returns the version that was accepted for a write.
     pub fn accepted(&self, key: Key, op: OpId) -> Option<&Proposal<V>> {
-        self.writes.0.get(&position(key, op))?.accepted.as_ref()
+        self.writes.get(&position(key, op))?.accepted.as_ref()
     }
 
     /// Returns the latest attempt that was promised for a write.
     pub(super) fn promised(&self, key: Key, op: OpId) -> Option<Ballot> {
-        Some(self.writes.0.get(&position(key, op))?.promised)
+        Some(self.writes.get(&position(key, op))?.promised)
     }
 
     /// Returns every change since the node booted, those replayed from the journal first: the key
@@ -161,7 +151,7 @@ impl<V: Data + Eq> Replica<V> {
     pub(super) fn retain_keys(&mut self, is_kept: impl Fn(Key) -> bool) {
         for key in Vec::from_iter(self.keys_from(Key::at(0)).filter(|key| !is_kept(*key))) {
             for op in self.objects.remove(key).into_iter().flat_map(|object| object.writes) {
-                self.writes.0.remove(&position(key, op));
+                self.writes.remove(&position(key, op));
             }
         }
     }
@@ -170,7 +160,7 @@ impl<V: Data + Eq> Replica<V> {
     /// still retry one, and because the newest may be withdrawn.
     pub(super) fn export(&self, key: Key) -> impl Iterator<Item = Record<V>> {
         self.objects.get(key).into_iter().flat_map(|object| &object.writes).flat_map(move |&op| {
-            let Write { promised, accepted } = self.writes.0.get(&position(key, op)).expect("a key lists its writes");
+            let Write { promised, accepted } = self.writes.get(&position(key, op)).expect("a key lists its writes");
             let is_implied = accepted.as_ref().is_some_and(|proposal| proposal.ballot == *promised);
             let promise = (!is_implied).then_some(Record::Promised { key, op, ballot: *promised });
             promise.into_iter().chain(accepted.clone().map(|proposal| Record::Accepted { key, proposal }))
@@ -197,7 +187,7 @@ impl<V: Data + Eq> Replica<V> {
         };
         let new = || Object { writes: Vec::new(), order: Map::new() };
         let object = self.objects.get_or_insert_with(key, new);
-        let write = self.writes.0.get_or_insert_with(position(key, op), || {
+        let write = self.writes.get_or_insert_with(position(key, op), || {
             object.writes.push(op);
             Write { promised: ballot, accepted: None }
         });

@@ -18,7 +18,6 @@ const GRAPHVIZ_EVENTS: usize = 300;
 
 /// The limit of a program that draws an export.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Limit {
     /// Mermaid refuses long texts.
     Mermaid,

@@ -6,24 +6,13 @@ use shaketable_sim::base::sorted::Map;
 use crate::program::without_settings;
 use crate::results::checks::Checklist;
 use crate::results::summary::{Outcome, Summary, Tested, totals};
-use crate::text::summary::{assemble, heads, lines, numbers, plain, sentence, sum};
+use crate::text::summary::{heads, lines, numbers, plain, sentence, sum};
 use crate::text::{Cell, Style, Tint, counted, grouped, table};
 
 /// Maximum number of scenarios that get a line each.
 pub const FEW: usize = 12;
 
 impl Checklist {
-    /// The result of a sweep for a terminal. Up to a dozen scenarios are shown as by
-    /// [`Checklist::human`]. Of more, each folder has one line, and so has each scenario that is
-    /// not as expected.
-    pub fn brief(&self, summary: &Summary, style: Style) -> String {
-        if summary.scenarios.len() <= FEW {
-            return self.human(summary, style);
-        }
-        let (head, result) = self.by_folder(summary, style);
-        assemble(head, result, summary, style)
-    }
-
     /// Returns the table with a line for each folder, and the result.
     pub(super) fn by_folder(&self, summary: &Summary, style: Style) -> (Vec<String>, String) {
         let (tint, mut sentence) = sentence(summary);

@@ -22,13 +22,6 @@ const WIDTH: usize = 110;
 const IN_TABLE: [&str; 4] = ["completed-ops", "events", "faults", "faults-acted"];
 
 impl Checklist {
-    /// The result of a sweep for a terminal. It ends with a newline. If something failed, the last
-    /// line is the command that reproduces it.
-    pub fn human(&self, summary: &Summary, style: Style) -> String {
-        let (head, result) = self.by_scenario(summary, true, style);
-        assemble(head, result, summary, style)
-    }
-
     /// The output of `run`: the failures, the most serious first, then the tables and the result.
     pub fn failures_first(&self, summary: &Summary, details: bool, style: Style) -> String {
         let all = &summary.scenarios;
@@ -85,20 +78,6 @@ impl Checklist {
     }
 }
 
-/// Joins the parts of a report. The result comes before the failures, but last if it counts excused
-/// seeds and there is no violation to reproduce.
-pub(crate) fn assemble(mut parts: Vec<String>, result: String, summary: &Summary, style: Style) -> String {
-    let (all, place) = (&summary.scenarios, parts.len());
-    parts.extend(ending(summary, style));
-    let fails = |tested: &Tested| {
-        tested.wavering.is_some() || (tested.is_told(all.len() == 1) && !tested.violations.is_empty())
-    };
-    let is_last = all.iter().any(|tested| tested.exceeded.is_some()) && !all.iter().any(fails);
-    parts.insert(if is_last { parts.len() } else { place }, result);
-    parts.retain(|part| !part.is_empty());
-    parts.join("\n")
-}
-
 /// The properties that programs have reported.
 pub(crate) fn properties(scenarios: &[Tested], style: Style) -> String {
     super::properties::tables(scenarios.iter().map(|tested| (tested.name.as_str(), &tested.coverage)), style)
@@ -130,14 +109,6 @@ pub(crate) fn uncounted<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> 
         .filter(|(_, seeds)| *seeds > 0)
         .map(|(what, seeds)| format!("; {what} in {}", counted(seeds, "seed")))
         .collect()
-}
-
-/// The failures, the most serious last.
-fn ending(summary: &Summary, style: Style) -> impl Iterator<Item = String> {
-    let alone = summary.scenarios.len() == 1;
-    let mut order: Vec<&Tested> = summary.scenarios.iter().collect();
-    order.compact_sort_by_key(|scenario| scenario.outcome.exit());
-    order.into_iter().flat_map(move |scenario| failure::blocks(scenario, alone, style)).map(Block::text)
 }
 
 /// The table's columns.

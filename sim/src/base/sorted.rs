@@ -110,19 +110,9 @@ impl<K: Ord, V> Map<K, V> {
         self.0.retain_mut(|(key, value)| keep(key, value));
     }
 
-    /// Returns the first entry.
-    pub fn first_key_value(&self) -> Option<(&K, &V)> {
-        self.0.first().map(|(key, value)| (key, value))
-    }
-
     /// Returns the last entry.
     pub fn last_key_value(&self) -> Option<(&K, &V)> {
         self.0.last().map(|(key, value)| (key, value))
-    }
-
-    /// Removes the first entry and returns it.
-    pub fn pop_first(&mut self) -> Option<(K, V)> {
-        (!self.0.is_empty()).then(|| self.0.remove(0))
     }
 
     /// Returns all entries, in order.
@@ -346,7 +336,7 @@ mod tests {
             }
             assert!(map.iter().eq(&twin), "{map:?} is not {twin:?}");
             assert!(map.range(from..=from + 7).eq(twin.range(from..=from + 7)));
-            assert_eq!((map.first_key_value(), map.last_key_value()), (twin.first_key_value(), twin.last_key_value()));
+            assert_eq!(map.last_key_value(), twin.last_key_value());
         }
         assert_eq!(digest_of(&map), digest_of(&twin), "digests of runs must not depend on which of them it is");
         assert_eq!(serde_json::to_string(&map).unwrap(), serde_json::to_string(&twin).unwrap());

@@ -6,7 +6,6 @@ use super::packed::PackedSort;
 
 /// An operation on a queue that is initially empty. Results are ignored unless the call returned.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Action {
     /// Enqueues a value.
     Enqueue(u64),
@@ -18,7 +17,6 @@ pub enum Action {
 
 /// A call that fails the check.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Error {
     /// Index of the call.
     pub call: usize,

@@ -9,7 +9,6 @@ use crate::spec::history::{Operation, Outcome};
 
 /// An operation, with a checker-specific action.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Call<A> {
     /// Position of the invocation.
     pub invoked: u32,

@@ -7,7 +7,6 @@ use super::unique::{self, Duplicate};
 
 /// An operation on a lock. A refused operation has [`Status::Failed`].
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Action {
     /// Acquires the lock.
     Acquire {
@@ -22,7 +21,6 @@ pub enum Action {
 
 /// A grant that conflicts with another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Violation {
     /// Index of the offending grant.
     pub call: usize,

@@ -15,7 +15,6 @@ use super::packed::PackedSort;
 
 /// The sends and observations of one operation.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Action {
     /// The requested appends, as `(log, message)`.
     pub sends: Vec<(u32, u64)>,
@@ -32,7 +31,6 @@ pub struct Action {
 
 /// The effect of an operation on the positions of its client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum Seek {
     /// It has none.
     #[default]
@@ -47,7 +45,6 @@ pub enum Seek {
 
 /// A message at an offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Record {
     /// The log.
     pub log: u32,
@@ -61,7 +58,6 @@ pub struct Record {
 
 /// An impossible response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Violation {
     /// Index of the call.
     pub call: usize,

@@ -7,7 +7,6 @@ use super::packed::PackedSort;
 
 /// An operation on a set that is initially empty.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Action {
     /// Adds an element.
     Add(u64),
@@ -21,7 +20,6 @@ pub enum Action {
 
 /// A read that lacks an element which was added before it and never removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Lost {
     /// Index of the read.
     pub read: usize,

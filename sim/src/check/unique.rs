@@ -4,7 +4,6 @@ use super::intern::Interner;
 
 /// Two occurrences of one identifier.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Duplicate {
     /// Index of the first occurrence.
     pub first: usize,

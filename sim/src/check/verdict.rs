@@ -44,7 +44,6 @@ impl Verdict {
 /// Why a run is inconclusive. JSON has only the explanation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(transparent)]
-#[non_exhaustive]
 pub struct Indecision {
     /// The explanation for people.
     pub why: String,

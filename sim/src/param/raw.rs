@@ -66,7 +66,7 @@ impl Raw {
         ParamError::new(self.at.clone(), message)
     }
 
-    #[doc(hidden)]
+    /// Returns the value if it is a string.
     pub fn text(&self) -> Option<&str> {
         match &self.kind {
             RawKind::Text(text) => Some(text),

@@ -19,7 +19,6 @@ impl<N: Node<Service: Service>> Protocol<N> {
 
 impl ProtocolType {
     /// Returns the rules of each node kind, in the order of the nodes.
-    #[doc(hidden)]
     pub fn group_rules(&self) -> impl Iterator<Item = GroupRules> {
         self.kinds.iter().map(|kind| kind.rules)
     }

@@ -30,7 +30,6 @@ pub struct NeverStruck {
 /// What keeps a planned fault from being injected, in the order in which it gets past them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Obstacle {
     /// The state, milestone or message that it waits for did not occur.
     NoTrigger,

@@ -8,7 +8,6 @@ use super::Passage;
 /// A description must be exact: the operation is legal in the same states as by
 /// [`Spec::apply`](super::Spec::apply), and changes them in the same way.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Semantics<'a> {
     /// There is no description.
     Opaque,
@@ -30,7 +29,6 @@ pub enum Semantics<'a> {
 
 /// An operation on a sequence.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Edit {
     /// It found exactly these items.
     Read,
@@ -42,7 +40,6 @@ pub enum Edit {
 
 /// The items of a sequence.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Items<'a> {
     /// The bytes of a string.
     Bytes(&'a [u8]),
@@ -71,7 +68,6 @@ pub type Table = Option<u64>;
 
 /// A step of a transaction. An entry is named by a table and a number, and `None` is an empty one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Access {
     /// It found this value in an entry.
     Read(Table, u64, Option<u64>),

@@ -3,7 +3,6 @@
 //! A line is one JSON object. `shaketable explain trace-format` and the manual's page
 //! "Trace format" describe its fields.
 
-#[doc(hidden)]
 pub mod json;
 
 use std::collections::VecDeque;

@@ -55,12 +55,6 @@ impl<'a, N: Node> World<'a, N> {
     pub fn progress(&self) -> Checkpoint {
         self.0.progress()
     }
-
-    /// Draws all randomness from another seed from here on. Earlier draws stay: messages
-    /// in flight, timers that are set, faults that are due, and the rates of the clocks.
-    pub fn reseed(&mut self, seed: Seed) {
-        self.0.reseed(seed);
-    }
 }
 
 type NewNodes = for<'a> fn(&'a Plan, &'a dyn Any, &'a Hooks) -> Box<dyn Nodes + 'a>;

@@ -54,7 +54,7 @@ fn judge_isolation<S: Spec>(
 
 /// Converts the result of the linearizability check.
 fn judge<S: Spec>(history: &History<S>, budget: linearizable::Budget) -> Verdict {
-    match linearizable::judge(history, budget) {
+    match linearizable::check(history, budget) {
         Linearizability::Linearizable { .. } => Verdict::Pass,
         Linearizability::Inconclusive { key, reason, explained } => Verdict::inconclusive(format!(
             "{reason} (the first {explained} responses on {key} are linearizable; the limits are `states` and `bytes` \

@@ -318,7 +318,7 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
                 return false;
             }
         };
-        matches!(verdict, OnlineVerdict::Violation(_))
+        matches!(verdict, OnlineVerdict::Violation)
     }
 
     fn stop_online_check(&mut self) {

@@ -36,7 +36,7 @@ pub(super) fn is_linearizable<S: Spec>(history: &[Operation<S>]) -> bool {
             assert!(!is_proved(history));
             assert_holds(history, &counterexample);
             if history.len() <= 6 {
-                verify::assert_survivors(history, &counterexample);
+                verify::assert_answers(history, &counterexample);
             }
             if history.len() <= 12 && counterexample.from.is_none() {
                 minimal::assert_minimal(history, &counterexample);

@@ -56,8 +56,7 @@ fn reported<S: Spec>(history: &[Operation<S>], rng: &mut Stream) -> Option<u32> 
         let operation = &history[place as usize];
         match &operation.outcome {
             Outcome::Ok { ret, .. } if is_return => {
-                if let OnlineVerdict::Violation(before) = online.returned(place, ret) {
-                    assert!(!before.is_empty(), "there was some way before");
+                if let OnlineVerdict::Violation = online.returned(place, ret) {
                     return Some(order);
                 }
             }
@@ -75,7 +74,7 @@ fn reported<S: Spec>(history: &[Operation<S>], rng: &mut Stream) -> Option<u32> 
     None
 }
 
-fn is_explained<S: Spec>(watch: &OnlineVerdict<S>) -> bool {
+fn is_explained(watch: &OnlineVerdict) -> bool {
     matches!(watch, OnlineVerdict::Explained)
 }
 
@@ -144,7 +143,7 @@ fn an_operation_that_failed_is_taken_back_and_what_needed_it_is_a_violation() {
     };
     let mut seen = begun();
     assert!(is_explained(&seen.returned(1, &register::Ret::Value(Some(1)))));
-    assert!(matches!(seen.failed(0), OnlineVerdict::Violation(_)));
+    assert!(matches!(seen.failed(0), OnlineVerdict::Violation));
     let mut unseen = begun();
     assert!(is_explained(&unseen.returned(1, &register::Ret::Value(None))));
     assert!(is_explained(&unseen.failed(0)));
@@ -180,7 +179,7 @@ fn of_several_open_operations_only_the_one_that_failed_is_taken_back() {
     };
     assert!(is_explained(&begun().returned(3, &register::Ret::Value(Some(2)))));
     assert!(is_explained(&begun().returned(3, &register::Ret::Value(None))));
-    assert!(matches!(begun().returned(3, &register::Ret::Value(Some(1))), OnlineVerdict::Violation(_)));
+    assert!(matches!(begun().returned(3, &register::Ret::Value(Some(1))), OnlineVerdict::Violation));
 }
 
 #[test]

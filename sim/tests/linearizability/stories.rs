@@ -115,14 +115,10 @@ fn who_began_before_a_story_contradicts_nobody_in_it() {
     assert_minimal(&history, &found);
 }
 
-/// Replaying calls takes time, for the sake of one line.
 #[test]
-fn how_an_object_can_have_been_is_told_after_up_to_twenty_thousand_calls() {
-    for (puts, is_told) in [(19_999, true), (20_000, false)] {
-        let mut history: Vec<_> = (0..puts).map(|at| put(2 * at, at.into())).collect();
-        history.push(get(2 * puts, 2 * puts + 1, 0));
-        let Linearizability::Violation(found) = check(&history, AMPLE) else { panic!("0 was overwritten") };
-        assert_eq!(found.survivors.map(|survivors| survivors.len()), is_told.then_some(1), "after {puts} writes");
-        assert_eq!((found.answers, found.all_answers), (vec![Ret::Value(Some(u64::from(puts) - 1))], true));
-    }
+fn the_possible_result_is_told_after_twenty_thousand_calls() {
+    let mut history: Vec<_> = (0..20_000).map(|at| put(2 * at, at.into())).collect();
+    history.push(get(40_000, 40_001, 0));
+    let Linearizability::Violation(found) = check(&history, AMPLE) else { panic!("0 was overwritten") };
+    assert_eq!((found.answers, found.all_answers), (vec![Ret::Value(Some(19_999))], true));
 }

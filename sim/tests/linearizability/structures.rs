@@ -8,7 +8,7 @@ use std::marker::PhantomData;
 use shaketable_sim::base::id::{Key, OpId};
 use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::base::time::Ppm;
-use shaketable_sim::check::linearizable::{Budget, Linearizability, ProofResult, decide, judge};
+use shaketable_sim::check::linearizable::{Budget, Linearizability, ProofResult, check, decide};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::files::{self, Files};
 use shaketable_sim::spec::history::{Operation, Outcome};
@@ -129,7 +129,7 @@ fn long<S: Spec>(shape: Shape, states: u64, op: fn(OpId, &mut Stream) -> S::Op) 
         other => panic!("{other:?}"),
     }
     exchange(&mut history, shape.operations * 3 / 4, 100);
-    match judge(&history, budget) {
+    match check(&history, budget) {
         Linearizability::Violation(found) => {
             assert!(!found.answers.is_empty(), "{:#?}", found.tell());
             Some(found.story.len())

@@ -41,18 +41,9 @@ pub(crate) fn assert_explains<S: Spec>(history: &[Operation<S>], order: &[u32]) 
     assert!(missing.is_none(), "{missing:?} is not in the order");
 }
 
-/// Asserts that the survivors are all possible configurations right before the culprit returns, as
-/// far as that can be told from outside. Whatever state the object can be in then, with whatever
-/// pending calls carried out, is that of a survivor after some more of these calls; and each
-/// survivor is possible.
-///
-/// The possible configurations are found without any of the check's ideas: after each event, each
-/// open operation may take effect at once, or not yet.
-pub(crate) fn assert_survivors<S: Spec>(history: &[Operation<S>], found: &Counterexample<S>) {
-    let Some(survivors) = &found.survivors else {
-        let calls = history.iter().filter(|operation| operation.outcome != Outcome::Failed).count();
-        return assert!(calls > 4, "four calls can be in few ways");
-    };
+/// Returns all possible configurations right before the culprit returns. They are found without any
+/// of the check's ideas: after each event, each open operation may take effect at once, or not yet.
+fn ways_before<S: Spec>(history: &[Operation<S>], found: &Counterexample<S>) -> Vec<Way<S>> {
     let Outcome::Ok { returned: end, .. } = &found.culprit.outcome else { panic!("the culprit has returned") };
     let begun = |operation: &Operation<S>| operation.outcome != Outcome::Failed && operation.invoked < *end;
     let places = looked_at(history, found).filter(|(_, operation)| begun(operation));
@@ -78,26 +69,13 @@ pub(crate) fn assert_survivors<S: Spec>(history: &[Operation<S>], found: &Counte
         }
         spread(&mut all, &open, history);
     }
-    assert_answers(history, found, &all);
-    let mut theirs: Vec<Way<S>> = Vec::new();
-    for survivor in survivors {
-        let answer =
-            |(place, answer): &(u32, Option<S::Ret>)| (*place, answer.clone().expect("nobody said that it was lost"));
-        theirs.push((survivor.state.clone(), survivor.done.iter().map(answer).collect()));
-    }
-    let is_read = |place: u32| S::is_read(&history[place as usize].op);
-    let writes =
-        |(state, done): &Way<S>| (state.clone(), done.iter().filter(|(place, _)| !is_read(*place)).cloned().collect());
-    let all: Vec<Way<S>> = all.iter().map(writes).collect();
-    assert!(theirs.iter().all(|way| all.contains(way)), "{theirs:#?} are not all among {all:#?}");
-    let writers: Vec<u32> = open.into_iter().filter(|&place| !is_read(place)).collect();
-    spread(&mut theirs, &writers, history);
-    assert!(all.iter().all(|way| theirs.contains(way)), "{all:#?} are not all reached from {survivors:#?}");
+    all
 }
 
 /// Asserts that each result that the culprit could have had instead is possible in some
 /// configuration right before its return; and that these are all, if the check says so.
-fn assert_answers<S: Spec>(history: &[Operation<S>], found: &Counterexample<S>, all: &[Way<S>]) {
+pub(crate) fn assert_answers<S: Spec>(history: &[Operation<S>], found: &Counterexample<S>) {
+    let all = ways_before(history, found);
     let culprit =
         (0..).zip(history).find(|(_, operation)| operation.invoked == found.culprit.invoked).map(|(place, _)| place);
     let answers = all.iter().flat_map(|(_, done)| done).filter(|(place, _)| Some(*place) == culprit);

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use shaketable_sim::base::id::Key;
-use shaketable_sim::check::linearizable::{Budget, Linearizability, Online, ProofResult, Reason, decide, judge};
+use shaketable_sim::check::linearizable::{Budget, Linearizability, Online, ProofResult, Reason, check, decide};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
 use shaketable_sim::spec::history::{Operation, Outcome};
@@ -109,7 +109,7 @@ fn only_a_few_values_of_a_long_queue_are_candidates_for_a_result() {
         let ret = queue::Queue::apply(&mut Default::default(), &op(action.clone()));
         operation::<queue::Queue>(0, op(action), 2 * order, returned(ret, 2 * order + 1))
     };
-    let Linearizability::Violation(found) = judge(&(0..).zip(actions).map(call).collect::<Vec<_>>(), AMPLE) else {
+    let Linearizability::Violation(found) = check(&(0..).zip(actions).map(call).collect::<Vec<_>>(), AMPLE) else {
         panic!("the queue was not empty")
     };
     assert_eq!((found.answers.len(), found.all_answers), (1, false));

@@ -150,7 +150,6 @@ pub struct RetryChange;
 /// The durable state of the membership.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Saved {
     /// The node has entered this view, and serves no earlier one.
     Ring(View),

@@ -29,7 +29,6 @@ pub struct Expectation {
 
 /// A test of rules.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RuleTest {
     /// The file, in YAML.
     pub text: String,

@@ -281,9 +281,6 @@ pub trait Machine {
     /// Sends a signal to the process that [`spawn`](Machine::spawn) started.
     fn signal(&mut self, signal: i32) -> Result<(), Error>;
 
-    /// Sends `SIGTERM` to the process that [`spawn`](Machine::spawn) started.
-    fn terminate(&mut self) -> Result<(), Error>;
-
     /// Sets the clocks. The monotonic clock never goes back.
     fn set_time(&mut self, monotonic: Instant, since_unix_epoch: Span);
 

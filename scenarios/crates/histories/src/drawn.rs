@@ -5,7 +5,7 @@ use shaketable_reports::{Bar, Part};
 use shaketable_sim::base::id::OpId;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::check::Verdict;
-use shaketable_sim::check::linearizable::{Budget, Counterexample, Linearizability, ProofResult, decide, judge};
+use shaketable_sim::check::linearizable::{Budget, Counterexample, Linearizability, ProofResult, check, decide};
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::spec::Spec;
@@ -58,7 +58,7 @@ fn violated(run: &Run<AnyService>, budget: Budget) -> Option<Counterexample<AnyS
         return None;
     }
     // Ignore what goes wrong only after the violation: the verdict is not about that.
-    match judge(&observed_prefix(&run.history, |moment| moment.at <= violation.at), budget) {
+    match check(&observed_prefix(&run.history, |moment| moment.at <= violation.at), budget) {
         Linearizability::Violation(found) => Some(*found),
         _ => None,
     }

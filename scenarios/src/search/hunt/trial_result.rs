@@ -84,7 +84,7 @@ pub(super) fn name(state: State) -> &'static str {
         State::Unchecked => "unchecked",
         State::Tolerated => "tolerated",
         State::Failed => "failed",
-        // The released names have none for a failure that needs a review.
+        // This includes a failure that needs a review.
         _ => "undecided",
     }
 }

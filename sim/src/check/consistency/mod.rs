@@ -114,7 +114,6 @@ pub fn check(history: &[Call], budget: Budget) -> Report {
 
 /// Checks a history for one level. The report has no other verdict. If it is undecided, [`check`]
 /// may still derive one from another level.
-#[doc(hidden)]
 pub fn check_level(history: &[Call], level: Level, budget: Budget) -> Report {
     let verdict = judged(history, &Prepared::new(history), level.into(), budget);
     Report { verdicts: vec![(level, verdict)], clashes: Vec::new() }

@@ -2,7 +2,6 @@
 
 use std::fmt::Display;
 
-use super::online::Configuration;
 use crate::base::id::Key;
 use crate::base::time::Instant;
 use crate::spec::Spec;
@@ -42,12 +41,6 @@ pub struct Counterexample<S: Spec> {
     ///   Together they left the object in some state.
     /// - The operations of the story were all invoked later.
     pub from: Option<u32>,
-    /// Every possible configuration of the object right before the culprit returned, with the
-    /// operations that were pending then, named by their indices in the history.
-    ///
-    /// Each of them explains every return before, and in none can the culprit have had its result.
-    /// `None` if there are too many to list, or if the history is too long.
-    pub survivors: Option<Vec<Configuration<S>>>,
     /// Whether the story is about a few values of a [buffer](crate::spec::Footprint::Passes) and
     /// omits operations on other values. The contradiction then holds as long as no omitted
     /// operation put these values in or took them out.
@@ -99,7 +92,6 @@ impl<S: Spec> Counterexample<S> {
 }
 
 /// Describes an operation, its outcome and its time on one line.
-#[doc(hidden)]
 pub fn describe_operation<S: Spec>(operation: &Operation<S>) -> String {
     let Operation { id, op, invoked, outcome, .. } = operation;
     match outcome {

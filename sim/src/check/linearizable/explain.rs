@@ -2,17 +2,15 @@
 //! suffice to see it.
 
 use super::answers::{self, Answers};
-use super::calls::{AssumedOutcome, Call, prefix};
+use super::calls::{Call, prefix};
 use super::counterexample::Counterexample;
 use super::erased::ErasedHistory;
 use super::footprints::ByFootprint;
-use super::online::{Configuration, Online, OnlineVerdict};
 use super::search::Decision;
 use super::typed::Typed;
 use super::{Budget, Memory, Undecided, monitors, structures};
 use crate::base::id::Key;
 use crate::check::intern::Interner;
-use crate::check::packed::PackedSort;
 use crate::spec::{Passage, Spec};
 
 /// Number of states that an explanation may visit in all its searches, in addition to some for each
@@ -25,10 +23,6 @@ const LONG_SEARCH: u64 = 5_000;
 const FIRST_WINDOW: usize = 16;
 /// Number of returns in the largest window that is tried in place of a search from the start.
 const SHORTCUT_WINDOW: usize = 256;
-/// Maximum number of calls to replay through the online check in order to find the survivors. It
-/// takes about a microsecond or more for a call.
-const MAX_REPLAYED: usize = 20_000;
-const MAX_SURVIVORS: usize = 100;
 
 /// The verdict on calls that are not linearizable.
 pub(super) struct Violation<'c> {
@@ -114,12 +108,7 @@ impl Explanation {
     }
 
     /// Converts the explanation to the types of the specification.
-    pub(super) fn counterexample<S: Spec>(
-        &self,
-        typed: &Typed<'_, S>,
-        survivors: Option<Survivors<S>>,
-        bytes: u64,
-    ) -> Counterexample<S> {
+    pub(super) fn counterexample<S: Spec>(&self, typed: &Typed<'_, S>) -> Counterexample<S> {
         let (mut answers, mut story) = (Vec::new(), Vec::new());
         for &number in &self.answers {
             answers.push(typed.noted(number).clone());
@@ -129,52 +118,8 @@ impl Explanation {
         }
         let &Explanation { key, explained, all_answers, from, of_values, .. } = self;
         let culprit = typed.operation(self.calls[self.culprit]).clone();
-        let survivors = survivors.and_then(|find| find(&self.calls, self.culprit, typed, bytes));
-        Counterexample { key, explained, culprit, answers, all_answers, story, from, survivors, of_values }
+        Counterexample { key, explained, culprit, answers, all_answers, story, from, of_values }
     }
-}
-
-/// The function that finds the [survivors](Counterexample::survivors), if they are wanted. A caller
-/// that does without them need not compile it.
-pub(super) type Survivors<S> = fn(&[Call], usize, &Typed<'_, S>, u64) -> Option<Vec<Configuration<S>>>;
-
-/// Returns every possible configuration of the object right before the culprit's return, which is
-/// the last.
-pub(super) fn survivors<S: Spec>(
-    calls: &[Call],
-    culprit: usize,
-    history: &Typed<'_, S>,
-    bytes: u64,
-) -> Option<Vec<Configuration<S>>> {
-    if calls.len() > MAX_REPLAYED {
-        return None;
-    }
-    let mut online = Online::within(MAX_SURVIVORS, bytes);
-    for (order, at) in events(calls) {
-        let call = calls[at];
-        match (call.assumed, history.ret(call)) {
-            (AssumedOutcome::Returned(returned), Some(ret)) if returned == order => {
-                match online.returned(call.place, ret) {
-                    OnlineVerdict::Violation(survivors) if at == culprit => return Some(survivors),
-                    OnlineVerdict::Violation(_) => return None,
-                    OnlineVerdict::Explained => {}
-                }
-            }
-            _ => online.invoked(call.place, &history.operation(call).op),
-        }
-    }
-    None
-}
-
-/// Returns all invocations and returns in order, each with the index of its call.
-fn events(calls: &[Call]) -> Vec<(u32, usize)> {
-    let mut events: Vec<(u32, usize)> = Vec::with_capacity(2 * calls.len());
-    for (at, call) in calls.iter().enumerate() {
-        events.push((call.invoked, at));
-        events.extend(call.returned().map(|order| (order, at)));
-    }
-    events.packed_sort_by_key(|&(order, _)| order);
-    events
 }
 
 /// Runs the searches for an explanation, within a budget.

@@ -5,7 +5,6 @@
 //! | function | returns |
 //! |---|---|
 //! | [`check`] | a verdict, with an explanation of a violation |
-//! | [`judge`] | the same without the [survivors](Counterexample::survivors), sooner |
 //! | [`decide`] | a verdict, with a proof that the history is linearizable |
 //! | [`ParallelCheck`] | the result of `check`, computed on several threads |
 //! | [`Online`] | a result after each event, while the history grows |
@@ -62,17 +61,14 @@ mod timeline;
 mod typed;
 mod zones;
 
-pub use counterexample::Counterexample;
-#[doc(hidden)]
-pub use counterexample::describe_operation;
-#[doc(hidden)]
+pub use counterexample::{Counterexample, describe_operation};
 pub use explain::{Conclusion, Explanation};
 pub use online::{Configuration, Online, OnlineVerdict};
 pub use shares::{ParallelCheck, PartialResult};
 
 use calls::{Call, Object, Split};
 use erased::ErasedHistory;
-use explain::{Survivors, Violation, explain, survivors};
+use explain::{Violation, explain};
 use memory::Memory;
 use search::Decision;
 use typed::Typed;
@@ -183,15 +179,7 @@ pub struct Undecided {
 pub fn check<S: Spec>(history: &[Operation<S>], budget: Budget) -> Linearizability<S> {
     let mut history = Typed::new(history);
     let split = Split::new(&history);
-    conclude(&mut history, &split, budget, Vec::new(), Some(survivors), &mut |_| {})
-}
-
-/// Checks a history as [`check`] does, without the [survivors](Counterexample::survivors) of a
-/// violation. There is less to build for each specification, and it finishes sooner.
-pub fn judge<S: Spec>(history: &[Operation<S>], budget: Budget) -> Linearizability<S> {
-    let mut history = Typed::new(history);
-    let split = Split::new(&history);
-    conclude(&mut history, &split, budget, Vec::new(), None, &mut |_| {})
+    conclude(&mut history, &split, budget, Vec::new())
 }
 
 /// Checks a history of which some objects are known to be linearizable. Returns the result in the
@@ -201,17 +189,13 @@ fn conclude<S: Spec>(
     split: &Split,
     budget: Budget,
     known: Vec<Option<u64>>,
-    survivors: Option<Survivors<S>>,
-    found: &mut dyn FnMut(Option<u32>),
 ) -> Linearizability<S> {
-    match conclude_erased(history, split, budget, known, found) {
+    match conclude_erased(history, split, budget, known, &mut |_| {}) {
         Conclusion::Linearizable { states } => Linearizability::Linearizable { states },
         Conclusion::Inconclusive(Undecided { key, reason, explained }) => {
             Linearizability::Inconclusive { key, reason, explained }
         }
-        Conclusion::Violation(explanation) => {
-            Linearizability::Violation(Box::new(explanation.counterexample(history, survivors, budget.bytes)))
-        }
+        Conclusion::Violation(explanation) => Linearizability::Violation(Box::new(explanation.counterexample(history))),
     }
 }
 

@@ -14,7 +14,6 @@
 
 use std::collections::BTreeMap;
 
-use super::owned::owned_bytes;
 use crate::base::digest::digest_of;
 use crate::base::id::Key;
 use crate::base::sorted::Map;
@@ -40,34 +39,24 @@ const COMPARISONS: (u64, u64) = (50_000, 100);
 /// online.invoked(0, &op(Action::Write(7)));
 /// assert!(matches!(online.returned(0, &Ret::Done), OnlineVerdict::Explained));
 /// online.invoked(1, &op(Action::Read));
-/// let OnlineVerdict::Violation(survivors) = online.returned(1, &Ret::Value(None)) else { panic!("7 was written before") };
-/// assert_eq!((survivors[0].state, survivors.len()), (Some(7), 1));
+/// assert!(matches!(online.returned(1, &Ret::Value(None)), OnlineVerdict::Violation));
 /// ```
 #[derive(Clone, Debug)]
 pub struct Online<S: Spec> {
     objects: Map<Key, Object<S>>,
     /// The key of each open operation.
     keys: BTreeMap<u32, Key>,
-    limit: Limit,
-}
-
-/// Limits for one object.
-#[derive(Clone, Copy, Debug)]
-struct Limit {
-    /// Number of configurations that may be kept.
+    /// Number of configurations that may be kept for one object.
     most: usize,
-    /// Memory for the configurations visited in one step, in bytes.
-    bytes: u64,
 }
 
 /// The result after an event.
 #[derive(Clone, Debug)]
-pub enum OnlineVerdict<S: Spec> {
+pub enum OnlineVerdict {
     /// The history of this key is linearizable, or at least was when it was last checked.
     Explained,
-    /// The history is not linearizable any more. These are all possible configurations of the
-    /// object right before the event.
-    Violation(Vec<Configuration<S>>),
+    /// The history is not linearizable any more.
+    Violation,
 }
 
 /// A possible configuration of an object, with regard to the pending operations.
@@ -109,15 +98,7 @@ impl<S: Spec> Online<S> {
     /// Creates a check for an empty history. It gives up an object that has more than `most`
     /// possible configurations, or whose returns take too much work to follow them.
     pub fn new(most: usize) -> Online<S> {
-        Online::within(most, u64::MAX)
-    }
-
-    /// Does the same, and also gives up an object that takes more than this many bytes.
-    pub(super) fn within(most: usize, bytes: u64) -> Online<S> {
-        // Those kept before and those kept after take as much again, and vectors have spare
-        // capacity.
-        let limit = Limit { most, bytes: bytes / 4 };
-        Online { objects: Map::new(), keys: BTreeMap::new(), limit }
+        Online { objects: Map::new(), keys: BTreeMap::new(), most }
     }
 
     /// A client has invoked an operation.
@@ -128,12 +109,12 @@ impl<S: Spec> Online<S> {
     }
 
     /// The operation has returned.
-    pub fn returned(&mut self, place: u32, ret: &S::Ret) -> OnlineVerdict<S> {
-        self.on_end(place, |object, limit| object.returned(place, ret, limit))
+    pub fn returned(&mut self, place: u32, ret: &S::Ret) -> OnlineVerdict {
+        self.on_end(place, |object, most| object.returned(place, ret, most))
     }
 
     /// The operation certainly had no effect.
-    pub fn failed(&mut self, place: u32) -> OnlineVerdict<S> {
+    pub fn failed(&mut self, place: u32) -> OnlineVerdict {
         self.on_end(place, |object, _| object.failed(place))
     }
 
@@ -153,10 +134,9 @@ impl<S: Spec> Online<S> {
         self.objects.get(&key)?.configurations.as_deref()
     }
 
-    fn on_end(&mut self, place: u32, end: impl FnOnce(&mut Object<S>, Limit) -> OnlineVerdict<S>) -> OnlineVerdict<S> {
-        let limit = self.limit;
+    fn on_end(&mut self, place: u32, end: impl FnOnce(&mut Object<S>, usize) -> OnlineVerdict) -> OnlineVerdict {
         match self.keys.remove(&place).and_then(|key| self.objects.get_mut(&key)) {
-            Some(object) => end(object, limit),
+            Some(object) => end(object, self.most),
             None => OnlineVerdict::Explained,
         }
     }
@@ -181,16 +161,13 @@ impl<S: Spec> Object<S> {
         }
     }
 
-    fn returned(&mut self, place: u32, ret: &S::Ret, limit: Limit) -> OnlineVerdict<S> {
-        let Some(before) = self.configurations.take() else { return OnlineVerdict::Explained };
+    fn returned(&mut self, place: u32, ret: &S::Ret, most: usize) -> OnlineVerdict {
+        let Some(mut paths) = self.configurations.take() else { return OnlineVerdict::Explained };
         let mut after = Vec::new();
-        let mut paths = before.clone();
-        let mut waiting: u64 = paths.iter().map(Configuration::bytes).sum();
         let mut visited = Known::new();
         self.returns += 1;
-        let allowed = (limit.most as u64).saturating_mul(COMPARISONS.0 + COMPARISONS.1 * self.returns);
+        let allowed = (most as u64).saturating_mul(COMPARISONS.0 + COMPARISONS.1 * self.returns);
         while let Some(mut path) = paths.pop() {
-            waiting -= path.bytes();
             let is_new = visited.add(&path);
             self.comparisons += std::mem::take(&mut visited.comparisons);
             if self.comparisons > allowed {
@@ -209,16 +186,15 @@ impl<S: Spec> Object<S> {
                         }
                         self.comparisons += (self.open.len() * (1 + path.seen.len())) as u64;
                         paths.push(path.with(&self.open[next], &self.open));
-                        waiting += paths.last().map_or(0, Configuration::bytes);
                     }
                 }
             }
-            if visited.all.len() > TRIED * limit.most || visited.bytes + waiting > limit.bytes {
+            if visited.all.len() > TRIED * most {
                 return OnlineVerdict::Explained; // The object is given up: it has no configurations any more.
             }
         }
         self.open.retain(|open| open.place != place);
-        self.keep(before, after, limit.most)
+        self.keep(after, most)
     }
 
     /// Returns whether the open call at this index can be the next to take effect. Of equal calls
@@ -232,16 +208,15 @@ impl<S: Spec> Object<S> {
         !open.lost || !self.open[..at].iter().any(stands_for)
     }
 
-    fn failed(&mut self, place: u32) -> OnlineVerdict<S> {
-        let Some(before) = self.configurations.take() else { return OnlineVerdict::Explained };
+    fn failed(&mut self, place: u32) -> OnlineVerdict {
+        let Some(mut after) = self.configurations.take() else { return OnlineVerdict::Explained };
         self.open.retain(|open| open.place != place);
-        let mut after = before.clone();
         after.retain(|configuration| !configuration.is_done(place));
         after.iter_mut().for_each(|configuration| configuration.seen.retain(|&(other, _)| other != place));
-        self.keep(before, after, usize::MAX)
+        self.keep(after, usize::MAX)
     }
 
-    fn lost(&mut self, place: u32) -> OnlineVerdict<S> {
+    fn lost(&mut self, place: u32) -> OnlineVerdict {
         let Some(mut configurations) = self.configurations.take() else { return OnlineVerdict::Explained };
         let is_read = |open: &Open<S>| open.place == place && S::is_read(&open.op);
         self.open.retain(|open| !is_read(open));
@@ -254,12 +229,12 @@ impl<S: Spec> Object<S> {
                 *answer = None;
             }
         }
-        self.keep(Vec::new(), configurations, usize::MAX)
+        self.keep(configurations, usize::MAX)
     }
 
-    fn keep(&mut self, before: Vec<Configuration<S>>, after: Vec<Configuration<S>>, most: usize) -> OnlineVerdict<S> {
+    fn keep(&mut self, after: Vec<Configuration<S>>, most: usize) -> OnlineVerdict {
         if after.is_empty() {
-            return OnlineVerdict::Violation(before);
+            return OnlineVerdict::Violation;
         }
         // Configurations that have used fewer calls come first, so no kept configuration can do
         // more than one before it.
@@ -279,15 +254,13 @@ struct Known<S: Spec> {
     all: Vec<Configuration<S>>,
     /// Their indices, by a digest of their states.
     by_state: BTreeMap<u64, Vec<usize>>,
-    /// The memory that they take.
-    bytes: u64,
     /// An upper bound on the comparisons of calls so far.
     comparisons: u64,
 }
 
 impl<S: Spec> Known<S> {
     fn new() -> Known<S> {
-        Known { all: Vec::new(), by_state: BTreeMap::new(), bytes: 0, comparisons: 0 }
+        Known { all: Vec::new(), by_state: BTreeMap::new(), comparisons: 0 }
     }
 
     /// Adds a configuration, unless a known one can do everything that it can. Returns whether it
@@ -299,22 +272,12 @@ impl<S: Spec> Known<S> {
         if is_new {
             alike.push(self.all.len());
             self.all.push(configuration.clone());
-            self.bytes += configuration.bytes();
         }
         is_new
     }
 }
 
 impl<S: Spec> Configuration<S> {
-    /// Returns the memory that it takes.
-    fn bytes(&self) -> u64 {
-        let seen = self.seen.iter().flat_map(|(_, answers)| answers);
-        let answers = self.done.iter().filter_map(|(_, answer)| answer.as_ref()).chain(seen);
-        let entries = size_of_val(self.done.as_slice()) + size_of_val(self.seen.as_slice());
-        let own = (size_of::<Self>() + entries) as u64 + owned_bytes(&self.state);
-        answers.fold(own, |bytes, answer| bytes + size_of_val(answer) as u64 + owned_bytes(answer))
-    }
-
     fn is_done(&self, place: u32) -> bool {
         self.done.iter().any(|&(other, _)| other == place)
     }

@@ -6,7 +6,6 @@ use std::ops::Range;
 
 use super::calls::{Object, Split};
 use super::erased::ErasedHistory;
-use super::explain::survivors;
 use super::search::Decision;
 use super::typed::Typed;
 use super::{Budget, BudgetShare, Conclusion, Linearizability, Memory, conclude, conclude_erased};
@@ -76,34 +75,14 @@ impl<'h, S: Spec> ParallelCheck<'h, S> {
     /// Checks the history as [`check`](super::check) does, reusing these results. The verdict does
     /// not depend on them.
     pub fn check(&self, seen: Vec<PartialResult>) -> Linearizability<S> {
-        conclude(
-            &mut Typed::new(self.history),
-            &self.split,
-            self.budget,
-            self.split.known(seen),
-            Some(survivors),
-            &mut |_| {},
-        )
+        conclude(&mut Typed::new(self.history), &self.split, self.budget, self.split.known(seen))
     }
 
-    /// Does the same as [`judge`](super::judge).
-    pub fn judge(&self, seen: Vec<PartialResult>) -> Linearizability<S> {
-        self.judge_with_progress(seen, &mut |_| {})
-    }
-
-    /// Does the same. To explain a violation can take longer than to find it, so `found` is called
-    /// with `None` as soon as there is one, and then with the index of its culprit in the history.
-    pub fn judge_with_progress(
-        &self,
-        seen: Vec<PartialResult>,
-        found: &mut dyn FnMut(Option<u32>),
-    ) -> Linearizability<S> {
-        conclude(&mut Typed::new(self.history), &self.split, self.budget, self.split.known(seen), None, found)
-    }
-
-    /// Like [`judge_with_progress`](Self::judge_with_progress), but identifies operations by index
-    /// and passes each possible result of the culprit to `answer`. This instantiates less code.
-    #[doc(hidden)]
+    /// Like [`check`](Self::check), but identifies operations by index and passes each possible
+    /// result of the culprit to `answer`. This instantiates less code.
+    ///
+    /// To explain a violation can take longer than to find it, so `found` is called with `None` as
+    /// soon as there is one, and then with the index of its culprit in the history.
     pub fn judge_erased(
         &self,
         seen: Vec<PartialResult>,

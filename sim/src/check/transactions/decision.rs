@@ -51,7 +51,6 @@ impl Decision {
 
 impl Report {
     /// Returns the result for a level, with the reason if it is undecided.
-    #[doc(hidden)]
     pub fn decision(&self, level: Level) -> Decision {
         match self.verdict(level) {
             Verdict::Holds => Decision::Holds,

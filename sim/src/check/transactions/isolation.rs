@@ -6,7 +6,6 @@ use super::level::Level;
 /// An isolation level. A [`Report`](super::Report) covers every [`Level`]; the others are decided
 /// one at a time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Isolation {
     /// A level of a report.
     Level(Level),

@@ -98,21 +98,17 @@ mod search;
 mod text;
 mod visibility;
 
+pub use analysis::Analysis;
 pub use anomaly::{Anomaly, Scope, Shape};
 pub use clients::of_clients;
 pub(crate) use clients::violation;
+pub use decision::{Decision, Violation};
 pub use error::{Assumption, Error};
 pub use history::{Key, ListOp, Outcome, Process, RegisterOp, Transaction, TransactionId, Value};
+pub use isolation::Isolation;
 pub use level::Level;
 pub use report::{Ambiguous, Basis, Case, Dependency, Evidence, Excerpt, Fault, Finding, Report, Seen, Step, Verdict};
 pub use text::{Names, Numbers};
-
-#[doc(hidden)]
-pub use {
-    analysis::Analysis,
-    decision::{Decision, Violation},
-    isolation::Isolation,
-};
 
 use super::linearizable::Budget;
 use graph::Graph;
@@ -137,19 +133,7 @@ pub struct Assumptions {
 /// # Errors
 /// If the history does not meet the preconditions.
 pub fn check_lists(history: &[Transaction<ListOp>]) -> Result<Report, Error> {
-    check_lists_with_progress(history, &mut |_| {})
-}
-
-/// Does the same as [`check_lists`]. Before each search for an order of versions, which may take
-/// long, it calls `so_far` with what is known.
-///
-/// # Errors
-/// If the history does not meet the preconditions.
-pub fn check_lists_with_progress(
-    history: &[Transaction<ListOp>],
-    so_far: &mut dyn FnMut(&Report),
-) -> Result<Report, Error> {
-    ListOp::check(history, Assumptions::default(), DEFAULT_BUDGET, so_far)
+    ListOp::check(history, Assumptions::default(), DEFAULT_BUDGET, &mut |_| {})
 }
 
 /// Checks transactions on registers.
@@ -174,23 +158,10 @@ pub fn check_lists_with_progress(
 /// # Errors
 /// If the history does not meet the preconditions, or contradicts the assumptions.
 pub fn check_registers(history: &[Transaction<RegisterOp>], assume: Assumptions) -> Result<Report, Error> {
-    check_registers_with_progress(history, assume, &mut |_| {})
-}
-
-/// Does the same as [`check_registers`], and calls `so_far` as [`check_lists_with_progress`] does.
-///
-/// # Errors
-/// If the history does not meet the preconditions, or contradicts the assumptions.
-pub fn check_registers_with_progress(
-    history: &[Transaction<RegisterOp>],
-    assume: Assumptions,
-    so_far: &mut dyn FnMut(&Report),
-) -> Result<Report, Error> {
-    RegisterOp::check(history, assume, DEFAULT_BUDGET, so_far)
+    RegisterOp::check(history, assume, DEFAULT_BUDGET, &mut |_| {})
 }
 
 /// Checks histories within a budget.
-#[doc(hidden)]
 pub trait Checkable: Sized {
     /// Analyzes a history, and passes the result to `then`. `assume` applies only to registers.
     ///
@@ -202,7 +173,8 @@ pub trait Checkable: Sized {
         then: &mut dyn FnMut(&Analysis<'_>),
     ) -> Result<(), Error>;
 
-    /// Checks every [`Level`]. Each may spend the budget.
+    /// Checks every [`Level`]. Each may spend the budget. Before each search for an order of
+    /// versions, which may take long, it calls `so_far` with what is known.
     ///
     /// # Errors
     /// As for [`analyze`](Self::analyze).

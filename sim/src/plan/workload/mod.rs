@@ -89,11 +89,6 @@ impl WorkloadType {
             None => (self.build)(&plan.clients.mix, plan.limits.long_runs),
         }
     }
-
-    /// Returns the parameters that are weights: each from 0 to 100, and together at most 100.
-    pub fn weights(&self) -> impl Iterator<Item = &'static Param> {
-        self.params.iter().filter(|param| matches!(param.shape, Shape::Count(0, 100)))
-    }
 }
 
 /// All workloads.

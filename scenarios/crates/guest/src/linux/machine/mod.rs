@@ -201,10 +201,6 @@ impl Machine for Kernel {
         let _ = self.sandbox.update_hosts_file(&old, &self.config);
     }
 
-    fn terminate(&mut self) -> Result<(), Error> {
-        self.signal(nix::libc::SIGTERM)
-    }
-
     fn signal(&mut self, signal: i32) -> Result<(), Error> {
         match signal {
             nix::libc::SIGKILL => self.kill_process(self.main),

@@ -207,10 +207,6 @@ impl Machine for Recorded {
         self.call(Request::Signal(signal)).map(drop)
     }
 
-    fn terminate(&mut self) -> Result<(), Error> {
-        self.signal(nix::libc::SIGTERM)
-    }
-
     fn set_time(&mut self, monotonic: Instant, since_unix_epoch: Span) {
         self.send(Request::SetTime(monotonic, since_unix_epoch));
     }
