@@ -8,6 +8,7 @@ use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::workload::WORKLOADS;
 use shaketable_sim::plan::{CLIENTS, ClientPlan, Heal, Plan};
+use shaketable_sim::protocol::{AnyService, ProtocolType};
 use shaketable_sim::result::{Coverage, Run};
 
 /// Returns a plan without faults, with this number of nodes, duration and workload.
