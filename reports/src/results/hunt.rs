@@ -238,6 +238,44 @@ impl Hunted {
     }
 }
 
+impl Hunted {
+    /// Returns the end of a hunt's last line, which qualifies its result.
+    pub(crate) fn caveats(&self) -> String {
+        let suites = || self.lists.iter().filter(|list| list.survived.is_some());
+        let has_only_errors = suites().next().is_some() && suites().all(|list| list.has_only_errors);
+        let reason = if suites().any(|list| list.has_resend) { "" } else { "nothing retried: " };
+        let no_survivor = has_only_errors.then(|| format!("{reason}no test survived a lost response"));
+        no_survivor.into_iter().chain(self.shortfall()).map(|text| format!("; {text}")).collect()
+    }
+
+    /// Says how little was tried, if a list is unfinished.
+    pub(crate) fn shortfall(&self) -> Option<String> {
+        let sum = |count: fn(&ListProgress) -> usize| self.lists.iter().map(|list| count(list) as u64).sum::<u64>();
+        let (tried, all) = (sum(|list| list.tried), sum(|list| list.all));
+        let name = if let [list] = &self.lists[..] { list.name } else { "planned faults" };
+        if tried < all {
+            return Some(format!("only {} of {} {name} tried", grouped(tried), grouped(all)));
+        }
+        (self.remaining_runs > 0).then(|| format!("some {name} need further runs"))
+    }
+
+    /// Returns the further keys of `speed`.
+    fn speed_json(&self) -> Vec<(&'static str, Value)> {
+        let mut keys = Vec::new();
+        if let Some(Executions { by_purpose, removal_runs, removal_time }) = &self.executions {
+            keys.push(("executions", by_purpose.iter().map(|(_, count, _)| count).sum::<u64>().into()));
+            keys.push(("executions-by-purpose", by_purpose.iter().map(|&(name, count, _)| (name, count)).collect()));
+            keys.push(("cost-by-purpose", by_purpose.iter().map(|&(name, _, cost)| (name, cost)).collect()));
+            keys.push(("removal-ms", (removal_time.as_nanos() / 1_000_000).into()));
+            keys.push(("removal-runs", (*removal_runs).into()));
+        }
+        if !self.unreached.is_empty() {
+            keys.push(("mechanisms", self.mechanisms.iter().map(|(name, totals)| (*name, totals.json())).collect()));
+        }
+        keys
+    }
+}
+
 impl HuntedScenario {
     pub(crate) fn lacks_evidence(&self) -> bool {
         let is_always_excused = self.exceeded.as_ref().is_some_and(|notice| notice.seeds == self.runs);

@@ -129,7 +129,7 @@ impl FailureId {
     fn matches(&self, other: &FailureId) -> bool {
         // A scenario has a longer path if the command ran in a parent directory.
         let [one, two] = [self, other].map(|key| Path::new(key.system.trim_start_matches("./")));
-        let has_same_cause = lacks_cause(self) || self.cause == other.cause;
+        let has_same_cause = lacks_cause(&self.signature, &self.cause) || self.cause == other.cause;
         self.signature == other.signature && has_same_cause && (one.ends_with(two) || two.ends_with(one))
     }
 

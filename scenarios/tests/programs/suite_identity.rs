@@ -216,8 +216,11 @@ fn a_suite_sees_the_hooks() {
 
 #[test]
 fn a_suite_cannot_turn_retries_on_with_variables() {
-    let project = project("one-attempt", &["echo $RSPEC_RETRY_RETRY_COUNT $NEXTEST_RETRIES"]);
-    assert_eq!(output(&project, &format!("{SUITE}env.NEXTEST_RETRIES = '3'")), ["1 0"]);
+    let project = project("one-attempt", &["echo $RSPEC_RETRY_RETRY_COUNT $NEXTEST_RETRIES $MOCHA_OPTIONS"]);
+    assert_eq!(
+        output(&project, &format!("{SUITE}env.NEXTEST_RETRIES = '3'")),
+        ["1 0 --require=/dev/shaketable/mocha.cjs"]
+    );
 }
 
 #[test]

@@ -209,7 +209,7 @@ impl Read for OneByteReader<'_> {
 }
 
 fn run(name: &'static str, endings: &[&str], format: Option<Format>, inputs: u64) {
-    let mut seeds: Vec<Vec<u8>> = endings.iter().flat_map(|ending| files("../tests/histories", ending)).collect();
+    let mut seeds: Vec<Vec<u8>> = endings.iter().flat_map(|ending| files("../../tests/histories", ending)).collect();
     seeds.retain(|seed| seed.len() < 6_000);
     seeds.iter_mut().for_each(|seed| seed.insert(0, 0));
     Fuzz { name, seeds, words: WORDS, inputs }.run(|input| {
@@ -258,7 +258,7 @@ fn archives_sampled() {
         encoder.write_all(bytes).unwrap();
         encoder.finish().unwrap()
     };
-    let mut seeds: Vec<Vec<u8>> = files("../tests/histories", "-ok.edn").iter().map(|bytes| pack(bytes)).collect();
+    let mut seeds: Vec<Vec<u8>> = files("../../tests/histories", "-ok.edn").iter().map(|bytes| pack(bytes)).collect();
     seeds.push([pack(b"{:process 0, :type :invoke, "), pack(b":f :read}")].concat());
     Fuzz { name: "archives", seeds, words: &["\u{1f}", "\u{8}", "\0\0"], inputs: 600 }.run(|input| {
         let bytes = [&[0x1f, 0x8b], input.get(2..).unwrap_or_default()].concat();
@@ -284,7 +284,7 @@ mod repaired {
     fn an_interrupt_keeps_the_verdict_and_the_explanation_as_far_as_it_has_come() {
         let mut shown = String::new();
         for name in ["register-stale.ndjson", "blind-bad.edn"] {
-            for step in judged_in_steps(&files("../tests/histories", name).concat(), &settings(0, None)).1 {
+            for step in judged_in_steps(&files("../../tests/histories", name).concat(), &settings(0, None)).1 {
                 shown += &checked(&Checked { name: name.to_owned(), judged: Ok(step) }, 100, Style::Plain);
             }
         }
@@ -294,7 +294,7 @@ mod repaired {
     #[test]
     fn a_mark_of_the_byte_order_is_no_part_of_a_history() {
         for file in ["cas-ok.edn", "register-ok.ndjson", "log-ok.log"] {
-            let plain = files("../tests/histories", file).concat();
+            let plain = files("../../tests/histories", file).concat();
             let marked = ["\u{feff}".as_bytes(), &plain].concat();
             assert_eq!(judged(&marked, &settings(0, None)), judged(&plain, &settings(0, None)), "{file}");
         }

@@ -34,7 +34,7 @@ const GO_BINARY: &str = "NAME.test";
 const RUST_BINARY: &str = "deps/NAME";
 
 /// The variables for each runner. They also reach one that `make` or a script starts.
-const VARIABLES: [(&[&str], &str, &str); 6] = [
+const VARIABLES: [(&[&str], &str, &str); 5] = [
     // pytest's own tracebacks parse the source of every frame, which takes longer than most tests.
     // Uncaptured output would run into the results.
     // With `-x` in a project's settings, a failing test would hide all later ones.
@@ -50,8 +50,6 @@ const VARIABLES: [(&[&str], &str, &str); 6] = [
     // Go would print a cached result, and hold back the output of packages that run in parallel.
     (&["go"], "GOFLAGS", "-count=1 -v -p=1 -parallel=1"),
     (&["cargo"], "RUST_TEST_THREADS", "1"),
-    // This is only for a Mocha that the command does not name.
-    (&[], "MOCHA_OPTIONS", "--require=/dev/shaketable/mocha.cjs"),
 ];
 
 /// Returns the name of the runner that a word would be.

@@ -241,7 +241,7 @@ mod tests {
     /// The file was written by the reference library, `org.clojure/data.fressian` 1.0.0.
     #[test]
     fn values_are_read_as_the_reference_library_writes_them() {
-        let values = Fressian::new(&files("../tests/stored", ".fressian")[0]).all().unwrap();
+        let values = Fressian::new(&files("../../tests/stored", ".fressian")[0]).all().unwrap();
         let [integers, others, cached] = values.as_slice() else { panic!("{values:?}") };
         let expected = (0..64).flat_map(|bits| [1_i64 << bits, !(1 << bits)]).map(Value::Int).collect();
         assert_eq!(*integers, Value::List(expected));
@@ -259,7 +259,7 @@ mod tests {
         let doubling: Vec<u8> =
             [0xcd, 0].into_iter().chain((0x80..0x9f).flat_map(|last| [0xcd, 0xe6, last, last])).collect();
         assert_eq!(Fressian::new(&doubling).all(), None);
-        Fuzz { name: "fressian", seeds: files("../tests/stored", ".fressian"), words: &["\0"], inputs: 2_000 }.run(
+        Fuzz { name: "fressian", seeds: files("../../tests/stored", ".fressian"), words: &["\0"], inputs: 2_000 }.run(
             |input| {
                 let taken: u64 = Fressian::new(input).all().iter().flatten().map(Value::bytes).sum();
                 assert!(taken <= 2 * COPIED * input.len() as u64);

@@ -73,15 +73,14 @@ struct LogNames {
 
 impl LogNames {
     fn request(&mut self, f: &str, call: &Call) -> Action {
-        let mut action = Action::default();
-        action.client = call.process;
-        action.seek = match f {
+        let seek = match f {
             // An aborted transaction may rewind its consumer, even if it only sends.
             "poll" | "txn" => Seek::Poll,
             "send" | "debug-topic-partitions" => Seek::Stay,
             "assign" => Seek::Assign,
             _ => Seek::Rejoin,
         };
+        let mut action = Action { client: call.process, seek, ..Action::default() };
         for part in parts(&call.argument) {
             if let ("send", [log, message]) = part {
                 let log = self.logs.number(log);

@@ -207,8 +207,8 @@ mod tests {
         let files = directory.expect("the samples exist").map(|entry| entry.expect("an entry").path());
         let read =
             |file: std::path::PathBuf| (file.display().to_string(), std::fs::read_to_string(file).expect("text"));
-        // Vitest prints no message for a test that passes when it is retried.
-        let samples = Vec::from_iter(files.filter(|file| !file.ends_with("vitest-retry.txt")).map(read));
+        let is_retry = |name: &str| ["-retry.txt", "-rerun.txt", "-flaky.txt"].iter().any(|end| name.ends_with(end));
+        let samples = Vec::from_iter(files.map(read).filter(|(name, _)| !is_retry(name)));
         assert!(samples.len() > 20);
         samples
     }

@@ -9,6 +9,8 @@ pub(super) const PREFIX: &str = "[shaketable] ";
 
 const PYTHON: &str = "/dev/shaketable/python";
 
+const MOCHA_HOOK: &str = "--require=/dev/shaketable/mocha.cjs";
+
 const FILES: [(&str, &str); 8] = [
     ("/dev/shaketable/jest.cjs", include_str!("jest.cjs")),
     ("/dev/shaketable/jest-setup.cjs", include_str!("jest-setup.cjs")),
@@ -44,6 +46,11 @@ pub(in crate::programs) fn add_variables(program: &Program, env: &mut Vec<String
     for (start, value) in ONE_ATTEMPT {
         env.retain(|variable| !variable.starts_with(start));
         env.push(format!("{start}{value}"));
+    }
+    // This also reaches a Mocha that the command does not name.
+    match find(env, "MOCHA_OPTIONS=") {
+        Some(index) => env[index] += &format!(" {MOCHA_HOOK}"),
+        None => env.push(format!("MOCHA_OPTIONS={MOCHA_HOOK}")),
     }
     // `shaketable test` sets this for every command that may start pytest.
     match (find(env, "PYTEST_ADDOPTS="), find(env, "PYTHONPATH=")) {
