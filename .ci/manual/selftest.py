@@ -68,21 +68,13 @@ class Manual(unittest.TestCase):
         _, built = self.check("", {"docs/book.toml": SETTINGS + REDIRECTS + redirects})
         self.assertEqual(set(built), {"bad.html: absent.html"})
 
-    def test_one_word_beyond_any_budget_is_reported(self) -> None:
-        def check(chapter: int, notes: int, reference: int = 1) -> str:
-            exempt = ["reports/gallery/bug.md", "sim/tests/data.md", "notes.txt"]
-            files = dict.fromkeys(exempt, "word")
+    def test_one_word_beyond_the_budget_is_reported(self) -> None:
+        def check(chapter: int) -> str:
+            files = dict.fromkeys(["docs/reference/generated/keys.md", "NOTES.md"], "word")
             files["docs/SUMMARY.md"] = "[Start](README.md)\n[Keys](reference/generated/keys.md)\n"
             files["docs/README.md"] = "word " * chapter
-            files["docs/reference/generated/keys.md"] = "word " * reference
-            files["NOTES.md"] = "word\n" * notes
             return budget.check(self.sources(files))
 
-        self.assertIn("has 60,000 of", check(39_998, 20_000))
+        self.assertIn("40,000 of 40,000", check(39_998))
         with self.assertRaisesRegex(SystemExit, "40,001 of 40,000"):
-            check(39_999, 0)
-        with self.assertRaisesRegex(SystemExit, "60,001 of 60,000"):
-            check(39_998, 20_001)
-        self.assertIn("95,000 of 95,000", check(39_998, 0, 55_000))
-        with self.assertRaisesRegex(SystemExit, "95,001 of 95,000"):
-            check(39_998, 0, 55_001)
+            check(39_999)

@@ -70,9 +70,10 @@ fn explain_knows_every_signature_gap_and_pattern() {
     let patterns = "scenarios/src/scenario/auto/programs/patterns";
     names.extend(literals_after("RemarkClass::Gap,", "scenarios/src", ".rs"));
     names.extend(literals_after("RemarkClass::Gap,", "sim/src", ".rs"));
+    names.extend(literals_after("decisive_gap(", "scenarios/src", ".rs"));
     names.extend(literals_after("list_gap((", "scenarios/src", ".rs"));
     names.extend(literals_after("kind:", "reports/src/results/evidence", ".rs"));
-    for (directory, ending) in [("sim/src", "/evidence.rs"), ("reports/src/results/evidence", ".rs")] {
+    for (directory, ending) in [("sim/src", "/remark.rs"), ("reports/src/results/evidence", ".rs")] {
         names.extend(
             literals_after(": &str =", directory, ending)
                 .into_iter()

@@ -203,7 +203,7 @@ fn text_that_cannot_be_read_is_refused_with_its_line_and_cause() {
     };
     let event = |value: &str| format!("{{:process 0, :type :invoke, :f :write, :value {value}}}").into_bytes();
     for (input, line, told) in [
-        ([event("\"ä").as_slice(), &[0xfc], b"n\"}"].concat(), 1, "mixed"),
+        ([event("\"ä").as_slice(), &[0xfc], b"n\"}"].concat(), 1, "invalid UTF-8"),
         (log("#<Row shop.Row@1f2e>"), 4, "`#`"),
         (log("#{1 2"), 4, "unexpected end of file"),
         (log("[1]]"), 4, "`]` after the value"),

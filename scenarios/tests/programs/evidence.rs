@@ -49,7 +49,7 @@ fn a_short_hunt_generates_faults() {
 #[test]
 fn a_hunt_without_faults_has_tested_nothing() {
     let project = project("no-faults");
-    let raft = "protocol = 'raft'\nnodes = 3\nduration = '3s'\n[heal]\nat = '2s'\nwithin = '1s'\n";
+    let raft = "protocol = 'raft'\nnodes = 3\nduration = '3s'\n[swarm]\nfaults = 'none'\n";
     let service = format!("{HEAD}[program.groups.app]\nrole = 'service'\n{IDLE}");
     for scenario in [
         format!("{HEAD}{IDLE}[swarm]\nfaults = ['ignore-sync']\n"),

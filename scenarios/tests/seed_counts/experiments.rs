@@ -18,6 +18,7 @@ heal = {}
 /// The default of `max-down` prevents every crash.
 const POWER_FAILURES: &str = r#"
 protocol = "paxos/acks-before-sync"
+nodes = 3
 duration = "3s"
 fault = [{ crash = { node = "all", every = ["500ms", "2s"], for = ["10ms", "100ms"], disk = "lose-unsynced" } }]
 "#;

@@ -233,7 +233,8 @@ fn machines_share_the_content_and_metadata_of_a_volume() {
     let volumes = SharedVolumes::default();
     let mut reader = Node::sharing(&volumes, without_image(config(&[("/in", shared(true))])));
     let mut writer = Node::sharing(&volumes, config(&[("/var/db", shared(false))]));
-    let written = writer.sh("cd /var/db; echo hello >a; chown 3:4 a; chmod 40 a; stat -c '%u:%g %a %.9Y' a old/table");
+    let written =
+        writer.sh("cd /var/db; echo hello >a; chown 3:4 a; chmod 40 a; sync; stat -c '%u:%g %a %.9Y' a old/table");
     writer.lose_power();
     drop(writer);
     assert_eq!(reader.sh("cd /in; fails 'echo >b'; stat -c '%u:%g %a %.9Y' a old/table"), written);

@@ -145,7 +145,9 @@ pub(crate) fn refresh(
     if (Subject { scenario: &back, side: Side::Own }).run(run.seed, None).digest != run.digest {
         return Err(format!("error: {} behaves differently after it is saved and reloaded\n", case.path.display()));
     }
-    write_atomic(&case.path, &text)
+    // Git on Windows checks files out with CRLF, which reading has replaced.
+    let has_crlf = std::fs::read(&case.path).is_ok_and(|bytes| bytes.windows(2).any(|pair| pair == b"\r\n"));
+    write_atomic(&case.path, &if has_crlf { text.replace('\n', "\r\n") } else { text })
         .map_err(|error| format!("error: cannot write {}: {error}\n", case.path.display()))?;
     Ok((judged, if was == Some(expects) { Renewed::Updated } else { Renewed::Closed }))
 }
@@ -209,7 +211,5 @@ fn replace_record(text: &str, tables: &str) -> Option<String> {
     let start = text.find("\n[expect]")?;
     let headers = text[start..].lines().filter(|line| line.starts_with('['));
     let names: Vec<&str> = headers.filter_map(|line| line.split_inclusive(']').next()).collect();
-    // Git on Windows checks files out with CRLF.
-    let (kept, line_end) = text[..start].strip_suffix('\r').map_or((&text[..start], "\n"), |kept| (kept, "\r\n"));
-    (names == ["[expect]", "[recorded]"]).then(|| format!("{kept}{}", tables.replace('\n', line_end)))
+    (names == ["[expect]", "[recorded]"]).then(|| format!("{}{tables}", &text[..start]))
 }
