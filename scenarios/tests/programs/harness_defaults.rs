@@ -155,7 +155,7 @@ fn a_hunt_continues_past_saved_failures() {
     assert!(counts["assertion/restart"].take().as_u64() > Some(1));
     assert_eq!(counts, expected);
     assert_eq!(column(&alone, "result")["assertion/second"], "violated");
-    assert!(alone["evidence"].is_null(), "no run has passed: {alone}");
+    assert_eq!(alone["evidence"]["passing-runs"], 0, "{alone}");
     harness.hunt(&["--runs=6", "--jobs=3", "--out=resumed"], 1);
     let resumed = harness.hunt(&["--runs=10", "--jobs=3", "--out=resumed"], 1);
     assert_eq!((&alone["checks"], &alone["coverage"]), (&resumed["checks"], &resumed["coverage"]));
