@@ -12,8 +12,12 @@ use crate::scale::scaled;
 /// A variant may need this many times the seeds of its scenario.
 const MARGIN: i64 = 3;
 
-/// The variants in which a bug does no harm, each with the reason.
-const HARMLESS: &[(&str, &str, &str)] = &[];
+/// The variants that cannot tell a bug from the correct protocol, each with the reason.
+const UNDECIDED: &[(&str, &str, &str)] = &[
+    ("paxos-queues-retries", "distant", "a distant leader with a window of one is overloaded without the bug too"),
+    ("raft-snapshot-in-one-piece", "no-heal", "the follower catches up late, but within the default bound"),
+    ("raft-snapshot-in-one-piece", "default-bound", "the follower catches up late, but within the default bound"),
+];
 
 /// Returns whether only the end of a run shows this violation.
 fn shows_after_heal(protocol: &ProtocolType, signature: &str) -> bool {
@@ -58,8 +62,8 @@ fn a_bug_that_shows_after_the_heal_is_caught_however_its_scenario_ends_sampled()
     }
     let known = BTreeSet::from_iter(cases.iter().map(|(stem, variant, _)| (stem.as_str(), *variant)));
     assert!(known.len() >= 4 * 30, "{known:?}");
-    assert!(HARMLESS.iter().all(|(stem, variant, _)| known.contains(&(stem, variant))));
-    cases.retain(|(stem, variant, _)| HARMLESS.iter().all(|harmless| (harmless.0, harmless.1) != (stem, variant)));
+    assert!(UNDECIDED.iter().all(|(stem, variant, _)| known.contains(&(stem, variant))));
+    cases.retain(|(stem, variant, _)| UNDECIDED.iter().all(|listed| (listed.0, listed.1) != (stem, variant)));
     // The step is a prime, so a sample covers all variants.
     let cases = Vec::from_iter(cases.into_iter().step_by(scaled(7, 1)));
     let missed = in_parallel(cases.len(), |index| {

@@ -32,6 +32,8 @@ enum Flaw {
     PanicsWithoutJournal,
     /// It waits forever at its 20th request.
     Hangs,
+    /// It answers no addition after its 20th request.
+    DropsWrites,
 }
 
 /// A durable counter on one server.
@@ -55,6 +57,9 @@ impl AsyncNode for Service {
         for number in 1.. {
             let request = io.request().await;
             let (behind, reads) = (io.now() + Span::secs(1) < io.monotonic(), request.op.action == Action::Read);
+            if flaw == Flaw::DropsWrites && number > 20 && !reads {
+                continue;
+            }
             let mut ret = counters.apply(&request.op);
             match flaw {
                 Flaw::ReadsTrustTheClock if behind && reads => ret = Ret(0),
@@ -83,15 +88,6 @@ impl Workload<Counter> for Mixed {
 
     fn first(&self, _: OpId) -> Option<NodeId> {
         Some(NodeId::at(0))
-    }
-}
-
-/// A probe needs a workload that can choose either class of operation at any time.
-struct Random;
-
-impl Workload<Counter> for Random {
-    fn next(&self, _: OpId, _: Option<&(Op, Ret)>, rng: &mut Stream) -> Op {
-        Op { key: Key::at(0), action: if rng.below(2) == 0 { Action::Read } else { Action::Add(1) } }
     }
 }
 
@@ -183,9 +179,10 @@ fn a_server_that_stops_answering_is_a_violation_even_if_its_clients_have_finishe
         let end = Instant::ZERO + plan.duration;
         plan.clients.until = Some(end - Span::millis(100));
         plan.heal = Some(Heal { extend_to: Some(Span::secs(5)), ..Heal::new(end, Span::ZERO) });
-        world::run::<Tasks<Service>>(&plan, &flaw, &Random, Seed(1), None)
+        world::run::<Tasks<Service>>(&plan, &flaw, &Mixed, Seed(1), None)
     };
     assert_eq!(signature(&run(Flaw::Hangs, Vec::new())), "liveness/service");
+    assert_eq!(signature(&run(Flaw::DropsWrites, Vec::new())), "liveness/service");
     let paused = fault("pause", &[("node", "n1"), ("max-down", "any")]).at(Span::millis(300));
     assert_eq!(run(Flaw::None, vec![paused]).verdict, Verdict::Pass, "the pause ends with the duration");
 }

@@ -109,6 +109,11 @@ impl Core<'_> {
             {
                 return true;
             }
+            // A workload may choose the class by the number of the operation, or by the last result.
+            let has_sequence = self.hosted.is_none() && self.turn(client.index()) == NextRequest::Paced;
+            if has_sequence && self.recovery.rule.as_mut().is_some_and(|rule| rule.allow_detour(party, client)) {
+                return true;
+            }
             self.recovery.rule.iter_mut().for_each(|rule| rule.abandon(party, self.now));
         }
         let is_regular = self.now < self.clients_until && self.has_next_operation(client.index());

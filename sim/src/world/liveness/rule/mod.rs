@@ -10,6 +10,9 @@ use crate::base::id::{ClientId, NodeId};
 use crate::base::time::{Instant, Span};
 use crate::result::wait::Waiter;
 
+/// A workload has no more operations of a class if this many in a row belong to the other.
+const MAX_DETOURS: u8 = 32;
+
 /// Something that can wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::world) enum Party {
@@ -58,6 +61,8 @@ struct Entry {
     is_owed: bool,
     /// Whether a request has failed in the open wait.
     has_failed: bool,
+    /// The operations of the other class that were sent for this wait since its last request.
+    detours: u8,
 }
 
 impl Rule {
@@ -68,7 +73,7 @@ impl Rule {
             if matches!(party, Party::Node(_) | Party::Change) {
                 waiter.request(now);
             }
-            Entry { party, waiter, skipped: Span::ZERO, is_owed: false, has_failed: false }
+            Entry { party, waiter, skipped: Span::ZERO, is_owed: false, has_failed: false, detours: 0 }
         };
         let classes = [false, true].map(|is_read| Party::Class { is_read });
         let parties = classes.into_iter().chain((0..clients).map(|index| Party::Client(ClientId::at(index))));
@@ -103,7 +108,10 @@ impl Rule {
     #[inline]
     pub(super) fn request(&mut self, client: ClientId, is_read: bool, now: Instant) -> Instant {
         self.reads[client.index()].iter_mut().for_each(|class| *class = is_read);
-        self.update(client, |entry| entry.waiter.request(now))
+        self.update(client, |entry| {
+            entry.waiter.request(now);
+            entry.detours = 0;
+        })
     }
 
     /// Excludes the pause before a request that has reached no healthy node, and so proves nothing.
@@ -197,6 +205,16 @@ impl Rule {
         let classes = [(1, true), (0, false)].into_iter().filter(|&(class, _)| self.askers[class] == client);
         let (index, is_read) = classes.chain([own]).find(|&(at, _)| self.entries[at].waiter.idle_since().is_some())?;
         Some((self.entries[index].party, is_read))
+    }
+
+    /// Returns whether a client may send an operation of the other class for a wait, because its
+    /// workload has to pass through that. If the wait is owed, so is that operation.
+    pub(super) fn allow_detour(&mut self, party: Party, client: ClientId) -> bool {
+        let is_owed = self.entry(party).is_owed;
+        self.entry(Party::Client(client)).is_owed |= is_owed;
+        let entry = self.entry(party);
+        entry.detours = entry.detours.saturating_add(1);
+        entry.detours <= MAX_DETOURS
     }
 
     /// Drops a wait whose request cannot be repeated.

@@ -178,3 +178,18 @@ fn an_immediate_failure_that_cannot_be_repeated_is_unobserved() {
     rule.abandon(Party::Class { is_read: false }, Instant::nanos(1));
     assert!(rule.is_unobserved());
 }
+
+#[test]
+fn detours_are_limited_until_the_class_is_requested() {
+    let (mut rule, client) = (Rule::new(Instant::ZERO, Span::nanos(5), Span::ZERO, 1, 0), ClientId::at(0));
+    let reads = Party::Class { is_read: true };
+    rule.release(Party::Change);
+    rule.demand(true, client, Instant::ZERO);
+    rule.owe_open_waits(true);
+    assert_eq!((0..100).filter(|_| rule.allow_detour(reads, client)).count(), 32);
+    rule.request(client, false, Instant::ZERO);
+    rule.abandon(reads, Instant::ZERO);
+    assert!(rule.has_owed_waits(), "the write that was sent instead must succeed");
+    rule.request(client, true, Instant::ZERO);
+    assert!(rule.allow_detour(reads, client));
+}
