@@ -54,3 +54,16 @@ fn only_its_share_moves_to_the_thousandth_node_of_dynamo() {
     let sweep = thousand_nodes("dynamo", join);
     assert_eq!(column(&sweep, "share-moved"), column(&sweep, "share:n1000"));
 }
+
+#[test]
+fn a_large_ring_copies_keys_to_a_new_node_without_a_message_between_all_pairs() {
+    let directory = folder("large-join");
+    let text = "protocol = 'ring'\nnodes = 120\nduration = '2s'\ncolumns = ['share-moved', 'keys-moved']\n\
+        ring.members = 119\nnetwork.delay = '1ms'\nlimits.pending = 10_000\n\
+        clients = { keys = 1000, count = 16, pause = '1ms' }\n\
+        [[fault]]\nreconfigure = { node = 'n1', members = 'all', at = '1s' }";
+    file(&directory, "s.toml", text);
+    let sweep = json_in(&directory, "run s.toml --seed=1");
+    assert_eq!(sweep["exit"], 0, "{sweep:#}");
+    assert!(column(&sweep, "keys-moved")[0] > 0 && column(&sweep, "share-moved")[0] > 0, "{sweep:#}");
+}

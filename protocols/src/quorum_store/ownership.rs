@@ -12,6 +12,9 @@ use shaketable_sim::facts::VoterSet;
 use super::config::Config;
 use super::layout::Table;
 
+/// Beyond this many members, placing every key costs less than a message between all pairs.
+const MAX_ASKED: usize = 100;
+
 /// A version of the ring. Each change takes two: one for its transfer, and one for its result.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
 pub struct View {
@@ -71,6 +74,14 @@ impl Ownership {
         let replicas = self.of(key);
         let (old, new) = replicas.split_at(self.count);
         old.contains(&from) && !old.contains(&to) && new.contains(&to)
+    }
+
+    /// Returns the members that a node asks for the keys that the transfer gives to it.
+    pub(super) fn sources(&self, node: NodeId) -> Vec<NodeId> {
+        match &self.next {
+            Some(next) if self.view.members.len() > MAX_ASKED => next.sources(&self.table, node),
+            _ => self.view.members.clone(),
+        }
     }
 
     /// Returns the distinct sets of replicas of the first keys.

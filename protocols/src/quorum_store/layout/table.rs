@@ -1,6 +1,7 @@
 //! The replicas of each key for one list of members, computed on demand.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::rc::Rc;
 
@@ -14,6 +15,9 @@ use crate::quorum_store::placement::rendezvous::Rendezvous;
 use crate::quorum_store::placement::ring::Ring;
 use crate::quorum_store::placement::{Member, Placement, Point};
 
+/// Pairs of a node that gains a key, and an old replica of that key.
+type Transfers = BTreeSet<(NodeId, NodeId)>;
+
 pub(crate) struct Table {
     pub(super) members: Vec<Member>,
     pub(super) settings: Rc<Settings>,
@@ -22,6 +26,8 @@ pub(crate) struct Table {
     /// The same by arc of the ring, of which there can be far fewer than keys.
     arcs: RefCell<Vec<Option<Rc<[NodeId]>>>>,
     preferences: RefCell<KeyMap<Rc<[NodeId]>>>,
+    /// The transfers that lead here from the table of these members.
+    transfers: RefCell<(Vec<NodeId>, Transfers)>,
 }
 
 impl Table {
@@ -43,8 +49,8 @@ impl Table {
                 Box::new(ring)
             }
         };
-        let (arcs, preferences) = Default::default();
-        Table { members, settings: Rc::clone(settings), placement, replicas: replicas.into(), arcs, preferences }
+        let ((arcs, preferences, transfers), settings) = (Default::default(), Rc::clone(settings));
+        Table { members, settings, placement, replicas: replicas.into(), arcs, preferences, transfers }
     }
 
     pub(super) fn has_members(&self, nodes: &[NodeId]) -> bool {
@@ -76,6 +82,21 @@ impl Table {
             let (replicas, all) = (self.replicas(key), self.placement.place(self.point(key), self.members.len()));
             replicas.iter().copied().chain(all.into_iter().filter(|node| !replicas.contains(node))).collect()
         }))
+    }
+
+    /// Returns the replicas in `old` of all possible keys that a node gains in this table.
+    pub(crate) fn sources(&self, old: &Table, node: NodeId) -> Vec<NodeId> {
+        let (members, transfers) = &mut *self.transfers.borrow_mut();
+        if !old.has_members(members) {
+            (*members, *transfers) = (old.members.iter().map(|member| member.node).collect(), Transfers::new());
+            for key in (0..usize::from(u16::MAX)).map(Key::at) {
+                let (before, after) = (old.replicas(key), self.replicas(key));
+                let gaining = after.iter().filter(|node| !before.contains(node));
+                transfers.extend(gaining.flat_map(|&to| before.iter().map(move |&from| (to, from))));
+            }
+        }
+        let own = transfers.range((node, NodeId::at(0))..).take_while(|(to, _)| *to == node);
+        own.map(|(_, from)| *from).collect()
     }
 
     /// Returns the position and the owner of each virtual node, if there are any.

@@ -253,12 +253,12 @@ impl RingNode {
     }
 
     fn enter(&mut self, view: View, ctx: &mut Ctx<'_>) {
-        self.transfer =
-            view.next.as_ref().filter(|next| next.contains(&ctx.me())).map(|_| Transfer::new(&view.members));
-        if self.transfer.is_some() {
+        let is_next = view.next.as_ref().is_some_and(|next| next.contains(&ctx.me()));
+        if is_next {
             ctx.reached(milestones::TRANSFER_BEGUN);
         }
         self.store.enter(view, ctx);
+        self.transfer = is_next.then(|| Transfer::new(&self.store.ring.sources(ctx.me())));
     }
 
     /// Sends the messages that this node's part in a change waits for, if it has a part.

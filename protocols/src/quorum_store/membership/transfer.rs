@@ -14,6 +14,9 @@ use super::{Ctx, RingNode};
 use crate::quorum_store::types::Record;
 use crate::quorum_store::{Config, milestones};
 
+/// The number of next members that learn of each finished transfer. Any of them can end the change.
+const COLLECTORS: usize = 16;
+
 /// The volatile progress of a next member. After a restart, it fetches everything again.
 #[derive(Clone, Debug)]
 pub(super) struct Transfer {
@@ -28,7 +31,7 @@ pub(super) struct Transfer {
 impl Transfer {
     pub(super) fn new(sources: &[NodeId]) -> Transfer {
         let cursors = sources.iter().map(|&source| (source, Key::at(0))).collect();
-        Transfer { cursors, received: BTreeSet::new(), is_complete: false, ready: Set::new() }
+        Transfer { cursors, received: BTreeSet::new(), is_complete: sources.is_empty(), ready: Set::new() }
     }
 }
 
@@ -37,7 +40,7 @@ impl RingNode {
     pub(super) fn continue_transfer(&self, ctx: &mut Ctx<'_>) -> bool {
         let Some(transfer) = &self.transfer else { return false };
         if transfer.is_complete {
-            let next = self.view().next.iter().flatten();
+            let next = self.view().next.iter().flatten().take(COLLECTORS);
             ctx.after_sync(|ctx| next.for_each(|&node| self.send(node, Body::Transferred {}, ctx)));
         } else {
             transfer.cursors.iter().for_each(|(&source, &first)| self.send(source, Body::Fetch { first }, ctx));
