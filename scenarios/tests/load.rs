@@ -114,7 +114,7 @@ fn the_downtime_is_the_sum_of_the_outages() {
     let [outage, downtime, uptime] = figures(&directory, "", ["outage", "downtime", "uptime"]);
     assert!(outage < 1.6e9 && (1.95e9..3e9).contains(&downtime), "{outage} {downtime}");
     assert!((uptime / 1e6 - (1.0 - downtime / 6e9)).abs() < 0.01, "{uptime}");
-    assert_contains(&text(&directory, &[], 0), &[" downtime ", "of the time was downtime"]);
+    assert_contains(&text(&directory, &[], 0), &[" downtime ", "the latencies omit the downtime"]);
     assert_eq!(figures(&project("uptime", CALM), "", ["downtime", "uptime"]), [0.0, 1e6]);
 }
 

@@ -80,9 +80,7 @@ pub(crate) fn cells(figures: &ServiceFigures) -> [Reading; 10] {
 
 /// Returns the caveats about the requests that clients sent late, or not at all.
 fn unsent_notes(figures: &ServiceFigures) -> Vec<String> {
-    let [dropped, queued, stalled] = figures.unsent();
-    // An outage that the percentiles already show needs no note.
-    let is_hidden = figures.latency.percentile(99).is_some_and(|p99| p99 < figures.outage.max / 2);
+    let [dropped, queued, _] = figures.unsent();
     let notes = [
         (
             dropped,
@@ -94,14 +92,17 @@ fn unsent_notes(figures: &ServiceFigures) -> Vec<String> {
             MILLION / 10,
             "of the arrivals queued for a client; unless the cluster is saturated, raise `clients.count`",
         ),
-        (
-            if is_hidden { stalled } else { 0 },
-            MILLION / 10,
-            "of the time was downtime, which the latencies omit, because waiting clients send nothing; set `clients.rate`",
-        ),
     ];
     let noted = notes.into_iter().filter(|(share, threshold, _)| share > threshold);
     noted.map(|(share, _, text)| format!("{}% {text}", share / 10_000)).collect()
+}
+
+/// Returns a caveat if there was much downtime, which the percentiles do not show.
+pub(crate) fn downtime_note(figures: &ServiceFigures) -> Option<String> {
+    let [.., stalled] = figures.unsent();
+    let is_hidden = figures.latency.percentile(99).is_some_and(|p99| p99 < figures.outage.max / 2);
+    (is_hidden && stalled > MILLION / 10)
+        .then(|| "the latencies omit the downtime, unless `clients.rate` is set".to_owned())
 }
 
 /// Returns the caveats without which the figures would mislead.
@@ -295,7 +296,9 @@ impl<'a> ServiceTable<'a> {
 
     /// Returns the [`notes`] of all rows.
     pub(crate) fn notes(&self) -> Vec<String> {
-        self.remarks(&|row| notes(row.tested, row.configuration))
+        let mut all = self.remarks(&|row| notes(row.tested, row.configuration));
+        all.extend(self.rows.iter().find_map(|row| downtime_note(&row.configuration.figures)));
+        all
     }
 
     pub(crate) fn text(&self, style: Style) -> String {

@@ -195,11 +195,11 @@ fn a_node_that_need_not_recover_is_named() {
 #[test]
 fn the_first_command_prints_one_table_in_80_columns() {
     let files = ["paxos", "raft", "ring"].map(|protocol| format!("scenarios/{protocol}/partitions.toml"));
-    let output = command_as_typed(&["run", "--seeds=0..4"]).args(files).env("COLUMNS", "80").output().expect("it runs");
+    let output = command_as_typed(&["run", "--seeds=0..4"]).args(files).output().expect("it runs");
     let report = String::from_utf8(output.stdout).expect("text");
     let heads = Vec::from_iter(report.lines().filter(|line| line.starts_with("scenario ")));
     assert!(matches!(heads[..], [head] if head.contains("p99") && head.ends_with("result")), "{report}");
-    assert!(report.lines().count() <= 14 && report.lines().all(|line| line.chars().count() <= 80), "{report}");
+    assert!(report.lines().count() <= 12 && report.lines().all(|line| line.chars().count() <= 80), "{report}");
     assert!(!report.contains('±'), "{report}");
 }
 
