@@ -174,7 +174,7 @@ pub use shaketable_sim::check::invariant::{InvariantViolation, Property, Selecti
 pub use shaketable_sim::facts::{Command, Milestone, Observation, Role};
 pub use shaketable_sim::machine::Stored;
 pub use shaketable_sim::node::groups::Duty;
-pub use shaketable_sim::node::{Ctx, Message, NoMessage, Node, Op, Recovered, Ret};
+pub use shaketable_sim::node::{Ctx, Encoding, Message, NoMessage, Node, Op, Recovered, Ret};
 pub use shaketable_sim::node::{Excess, Invariants, NoInvariants};
 pub use shaketable_sim::plan::swarm::FaultModel;
 pub use shaketable_sim::protocol::{ExtraFault, Guarantee, Mode, Protocol, Service};
@@ -229,7 +229,7 @@ pub mod node {
     pub use shaketable_sim::facts::{Cluster, Command, KeyShare, Milestone, NodeLoad, Observation, Role, VoterSet};
     pub use shaketable_sim::machine::Stored;
     pub use shaketable_sim::node::{
-        Ctx, DiskError, Effect, EffectOf, LeaseReads, Message, NoMessage, Node, Op, Recovered, Ret,
+        Ctx, DiskError, Effect, EffectOf, Encoding, LeaseReads, Message, NoMessage, Node, Op, Recovered, Ret,
     };
 }
 

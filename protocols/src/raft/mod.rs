@@ -195,7 +195,7 @@ impl<S: Spec> Node for Raft<S> {
             machine: Machine::new(),
             role: Role::Follower(Following::default()),
             timeout: Span::ZERO,
-            ticks: config.tick.map(|period| ticks::Ticks::new(period, ctx.rng())),
+            ticks: config.tick.map(|period| ticks::Ticks::new(period, ctx)),
             snapshot: None,
             snapshot_size: SnapshotSize::default(),
             incoming: None,

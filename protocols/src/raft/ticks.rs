@@ -6,6 +6,7 @@
 
 use shaketable_sim::base::rng::Stream;
 use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::node::{Ctx, Node};
 
 /// A timer of a drifting clock can fire a few nanoseconds early. That still counts as its tick.
 pub(super) const ROUNDING: Span = Span::nanos(100);
@@ -18,8 +19,13 @@ pub(super) struct Ticks {
 }
 
 impl Ticks {
-    pub(super) fn new(period: Span, rng: &mut Stream) -> Ticks {
-        Ticks { period: period.as_nanos(), phase: rng.below(period.as_nanos()) }
+    /// Draws the phase relative to the clock without its jumps, so that the ticks of a seed do not
+    /// depend on where the monotonic clock begins.
+    pub(super) fn new(period: Span, ctx: &mut Ctx<'_, impl Node>) -> Ticks {
+        let period = period.as_nanos();
+        let steady = i128::from(ctx.now().as_nanos()) - i128::from(ctx.clock_step());
+        let phase = i128::from(ctx.rng().below(period)) + steady - i128::from(ctx.monotonic().as_nanos());
+        Ticks { period, phase: phase.rem_euclid(period.into()) as u64 }
     }
 
     /// Returns how long a timer lasts that is set at this monotonic time, to a multiple of the

@@ -1,18 +1,18 @@
 //! Sorted-vector maps and sets, for a few entries or for keys that arrive in order.
 //!
-//! - They order, compare, hash and serialise as [`BTreeMap`](std::collections::BTreeMap) and
-//!   [`BTreeSet`](std::collections::BTreeSet) do.
+//! - They order, compare, hash and serialise as [`BTreeMap`] and [`BTreeSet`] do.
 //! - Inserting a new key moves all entries behind it. So a map that grows with a run and whose keys
 //!   arrive in any order should be a tree.
 //! - For everything else they are faster, and need a tenth of the code that a tree needs for each
 //!   pair of types.
 
 use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::ops::{Bound, Index, RangeBounds};
 
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A map from `K` to `V`, in the order of its keys.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -187,6 +187,12 @@ impl<K: Serialize, V: Serialize> Serialize for Map<K, V> {
     }
 }
 
+impl<'de, K: Ord + Deserialize<'de>, V: Deserialize<'de>> Deserialize<'de> for Map<K, V> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Map(BTreeMap::deserialize(deserializer)?.into_iter().collect()))
+    }
+}
+
 impl<K, V> IntoIterator for Map<K, V> {
     type Item = (K, V);
     type IntoIter = std::vec::IntoIter<(K, V)>;
@@ -287,6 +293,12 @@ impl<T: Debug> Debug for Set<T> {
 impl<T: Serialize> Serialize for Set<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(self.0.0.iter().map(|(value, ())| value))
+    }
+}
+
+impl<'de, T: Ord + Deserialize<'de>> Deserialize<'de> for Set<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(BTreeSet::deserialize(deserializer)?.into_iter().collect())
     }
 }
 

@@ -346,6 +346,12 @@ impl Serialize for Ppm {
     }
 }
 
+impl<'de> Deserialize<'de> for Ppm {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Ppm, D::Error> {
+        u32::deserialize(deserializer).map(Ppm)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -165,6 +165,7 @@ pub static CHECKS: &[(&str, &str)] = &[
         "with `leases` in `[check]`: no leader would serve a read under its lease after a successor has committed",
     ),
     ("sequence", "the events of `sequence` in `[expect]` occur in order, in every run"),
+    ("encoding", "with `Node::ENCODING`: every message, record, operation and result can be encoded and decoded"),
     ("panic", "no node panics"),
     ("runaway", "every handler and invariant returns within `compute` in `[limits]`, without a stack overflow"),
 ];

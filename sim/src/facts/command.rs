@@ -1,12 +1,12 @@
 //! The commands of operators, and the signals with which nodes report their fate.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::base::id::NodeId;
 
 /// A command of an operator. A scenario plans commands as it plans faults, so that the two can
 /// coincide.
-#[derive(Clone, PartialEq, Eq, Debug, Hash, Serialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Command {

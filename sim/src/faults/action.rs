@@ -138,6 +138,11 @@ pub enum Action {
         /// Whether the operation is a read; any operation if `None`.
         is_read: Option<bool>,
     },
+    /// Restart the clients that wait for these nodes.
+    RestartClients {
+        /// The nodes.
+        nodes: Vec<NodeId>,
+    },
 }
 
 impl Action {
@@ -155,6 +160,7 @@ impl Action {
             | Action::Command { .. }
             | Action::Redeliver(_)
             | Action::Request { .. }
+            | Action::RestartClients { .. }
             | Action::Exec { .. } => true,
             Action::Application { how, .. } => {
                 matches!(how.what, Disturbance::ResetConnection | Disturbance::KillChild)
@@ -173,6 +179,7 @@ impl Action {
             Action::Redeliver(fault) => fault.links.iter().flat_map(|&(from, to)| [from, to]).collect(),
             Action::Crash { nodes, .. }
             | Action::Request { nodes, .. }
+            | Action::RestartClients { nodes }
             | Action::Pause { nodes }
             | Action::PauseBetweenEffects { nodes, .. }
             | Action::Processor { nodes, .. }

@@ -61,7 +61,7 @@ static CLIENT_REQUEST: [Param; 2] = [
 ];
 
 /// The faults that only protocols support.
-pub static PROTOCOL_FAULTS: [FaultType; 2] = [
+pub static PROTOCOL_FAULTS: [FaultType; 3] = [
     FaultType {
         name: "redeliver",
         doc: "delivers a copy of an earlier message on each selected link, even if the original was lost or the link \
@@ -82,6 +82,15 @@ pub static PROTOCOL_FAULTS: [FaultType; 2] = [
             let is_read = Some(args.choice("operation")).filter(|class| *class != "any").map(|class| class == "read");
             Action::Request { nodes: nodes(args), is_read }
         },
+    },
+    FaultType {
+        name: "client-restart",
+        doc: "restarts the clients that wait for a node; each abandons its operation, and continues at another node \
+             with higher operation numbers",
+        params: &[whom("node", "the nodes whose clients restart")],
+        instantaneous: true,
+        resolve: settle_node,
+        action: |args, _| Action::RestartClients { nodes: nodes(args) },
     },
 ];
 

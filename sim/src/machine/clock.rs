@@ -1,7 +1,7 @@
 //! A node's clock: it has an offset, runs fast or slow, and may jump.
 //!
 //! It keeps running while the node is down. Timers follow its rate but do not notice jumps, as with
-//! a monotonic clock.
+//! a monotonic clock. The monotonic reading begins again when the node restarts.
 
 use crate::base::id::NodeId;
 use crate::base::rng::Seed;
@@ -11,6 +11,9 @@ use crate::plan::ClockPlan;
 /// The time that every clock shows at the beginning, apart from its offset. It is far from zero, so
 /// that nothing works only because all clocks agree.
 const EPOCH: i128 = 3_600_000_000_000;
+
+/// The monotonic reading after a restart, as for a program.
+const UPTIME_AT_BOOT: Instant = Instant::nanos(10_000_000_000);
 
 /// Binary digits of a rate.
 const DIGITS: u32 = 40;
@@ -28,6 +31,8 @@ pub(crate) struct Clock {
     inverse: i64,
     /// The sum of all jumps.
     jumped: i128,
+    /// How far restarts have set the monotonic reading back.
+    rewound: i128,
 }
 
 /// Samples the offset of a node's clock in nanoseconds, and its drift in parts per million.
@@ -42,7 +47,7 @@ pub(crate) fn initial_error(plan: &ClockPlan, seed: Seed, node: NodeId) -> (i64,
 impl Clock {
     pub(crate) fn new(offset: i64, rate_ppm: i32) -> Clock {
         let shown = EPOCH + i128::from(offset);
-        let mut clock = Clock { rate_ppm, since: Instant::ZERO, shown, gain: 0, inverse: 0, jumped: 0 };
+        let mut clock = Clock { rate_ppm, since: Instant::ZERO, shown, gain: 0, inverse: 0, jumped: 0, rewound: 0 };
         clock.set_rate(Instant::ZERO, rate_ppm);
         clock
     }
@@ -54,8 +59,28 @@ impl Clock {
     }
 
     /// Returns the reading that the clock would have without its jumps.
-    pub(crate) fn read_monotonic(&self, now: Instant) -> Instant {
+    pub(crate) fn read_steady(&self, now: Instant) -> Instant {
         self.read_from(self.shown - self.jumped, now)
+    }
+
+    /// Returns the reading that never jumps while the node runs.
+    pub(crate) fn read_monotonic(&self, now: Instant) -> Instant {
+        self.read_from(self.shown - self.jumped - self.rewound, now)
+    }
+
+    pub(crate) fn restart(&mut self, now: Instant) {
+        self.rewound = i128::from(self.read_steady(now).as_nanos()) - i128::from(UPTIME_AT_BOOT.as_nanos());
+    }
+
+    /// Makes a deadline of the node comparable with [`read`](Clock::read). The node may keep it by
+    /// either reading. A restart puts the two an hour apart, so the nearer one is meant.
+    pub(crate) fn comparable(&self, deadline: Instant, now: Instant) -> Instant {
+        let distance = |reading: Instant| reading.as_nanos().abs_diff(deadline.as_nanos());
+        if self.rewound == 0 || distance(self.read(now)) <= distance(self.read_monotonic(now)) {
+            return deadline;
+        }
+        let shown = i128::from(deadline.as_nanos()) + self.rewound;
+        Instant::nanos(u64::try_from(shown).unwrap_or_else(|_| saturated(shown)))
     }
 
     #[inline]
@@ -144,6 +169,21 @@ mod tests {
         jumping.jump(7);
         let later = SECOND + Span::secs(1);
         assert_eq!((jumping.read(later), jumping.read_monotonic(later)), (Instant::ZERO, steady.read(later)));
+    }
+
+    #[test]
+    fn a_restart_rewinds_only_the_monotonic_reading() {
+        let (mut restarted, other) = (Clock::new(5, 100), Clock::new(5, 100));
+        for seconds in [3, 9_000] {
+            let (boot, lease) = (Instant::ZERO + Span::secs(seconds), Span::millis(300));
+            restarted.restart(boot);
+            assert_eq!(restarted.read_monotonic(boot), UPTIME_AT_BOOT);
+            let now = boot + Span::secs(1);
+            assert_eq!((restarted.read(now), restarted.read_steady(now)), (other.read(now), other.read(now)));
+            for reading in [restarted.read(now), restarted.read_monotonic(now)] {
+                assert_eq!(restarted.comparable(reading + lease, now), other.read(now) + lease);
+            }
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The messages that nodes exchange.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::spec::Data;
 
@@ -27,7 +27,7 @@ pub trait Message: Data {
 }
 
 /// The message type of protocols without messages.
-#[derive(Clone, Debug, Hash, Serialize)]
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub enum NoMessage {}
 
 impl Message for NoMessage {

@@ -15,6 +15,7 @@ use crate::spec::{Data, Spec};
 mod ctx;
 mod disk;
 mod encoded;
+pub mod encoding;
 pub mod groups;
 pub mod hosted;
 mod invariants;
@@ -25,6 +26,7 @@ pub(crate) mod source;
 pub use ctx::{Ctx, Effect, EffectOf};
 pub use disk::{DiskError, Recovered};
 pub use encoded::Encoded;
+pub use encoding::Encoding;
 pub use invariants::{Excess, Invariants, NoInvariants};
 pub use message::{Message, NoMessage};
 
@@ -131,6 +133,11 @@ pub trait Node: Sized + Clone + 'static {
     /// `Some(|node| node)`, and implement [`Log`]. Each election, commit, read and lease is then
     /// checked against the rules of consensus, and figures show the log.
     const LOG: Option<fn(&Self) -> &dyn Log> = None;
+
+    /// The encoding of a node that also runs as a real server: write `Some(Encoding::JSON)`, and
+    /// derive `Deserialize`. A quarter of all runs then encode and decode each message, record,
+    /// operation and result. A value for which that fails violates the check `encoding`.
+    const ENCODING: Option<Encoding<Self>> = None;
 
     /// The checks of a consensus group that this type has without asking for them.
     #[doc(hidden)]

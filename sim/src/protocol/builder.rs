@@ -95,6 +95,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
         about.properties.extend(<N::Invariants as Invariants<N>>::PROPERTIES);
         about.rules = super::guarantees::rules::<N>();
         about.milestones = N::MILESTONES;
+        about.hunt.client_restarts = N::ENCODING.is_some();
         about.after_heal = <N::Invariants as Invariants<N>>::AFTER_HEAL;
         let recipe = Recipe::new(NodeType::of::<N>(), Box::new(move |args, plan| Box::new(configure(args, plan))));
         Protocol { about, recipe: Box::new(recipe) }

@@ -13,6 +13,8 @@ pub struct HuntProfile {
     pub extra_faults: &'static [ExtraFault],
     /// Whether nodes have a next version.
     pub upgrades: bool,
+    /// Whether the nodes also run as real servers, whose clients restart.
+    pub client_restarts: bool,
 }
 
 /// A planted bug.

@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Footprint, Spec};
 use crate::base::id::Key;
@@ -16,7 +16,7 @@ use crate::base::id::Key;
 pub struct Cell;
 
 /// An operation on a cell.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The cell.
     pub key: Key,
@@ -25,7 +25,7 @@ pub struct Op {
 }
 
 /// An action on a cell.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Read it.
     Read,
@@ -41,7 +41,7 @@ pub enum Action {
 }
 
 /// The result of an operation on a cell.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Ret {
     /// The content.
     Value(Option<u64>),

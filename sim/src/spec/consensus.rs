@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
@@ -15,7 +15,7 @@ use crate::base::id::Key;
 pub struct Consensus;
 
 /// Proposes a value.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The object.
     pub key: Key,
@@ -24,7 +24,7 @@ pub struct Op {
 }
 
 /// The decided value: the one proposed, or one that was proposed before it.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Ret(pub u64);
 
 impl Spec for Consensus {

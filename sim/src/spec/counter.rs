@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::semantics::Semantics;
 use super::text::{NotAnAnswer, NotAnOperation, words};
@@ -15,7 +15,7 @@ use crate::base::id::Key;
 pub struct Counter;
 
 /// An operation on a counter.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The counter.
     pub key: Key,
@@ -24,7 +24,7 @@ pub struct Op {
 }
 
 /// An action on a counter.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Read it.
     Read,
@@ -33,7 +33,7 @@ pub enum Action {
 }
 
 /// The value of the counter after the operation.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Ret(pub u64);
 
 impl Spec for Counter {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::semantics::{Access, Semantics};
 use super::text::NotAnOperation;
@@ -19,7 +19,7 @@ pub struct Files;
 ///
 /// Every protocol copies operations, results and states of the size of the largest. So these are
 /// small, and what does not fit is behind a pointer.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The directory.
     pub key: Key,
@@ -31,7 +31,7 @@ pub struct Op {
 pub type Name = u64;
 
 /// An action. Pieces are counted from 1.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Action {
     /// Create an empty file.
@@ -51,7 +51,7 @@ pub enum Action {
 }
 
 /// The result of an operation.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Ret {
     /// The change is done.

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
@@ -14,7 +14,7 @@ use crate::base::id::Key;
 pub struct Kv;
 
 /// An operation on a key.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The key.
     pub key: Key,
@@ -23,7 +23,7 @@ pub struct Op {
 }
 
 /// An action on a key.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Read its value.
     Get,
@@ -41,7 +41,7 @@ pub enum Action {
 }
 
 /// The result of an operation on a key.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Ret {
     /// The value; `None` if the key is absent.
     Value(Option<u64>),

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Spec;
 use super::semantics::{Edit, Items, Semantics};
@@ -16,7 +16,7 @@ use crate::base::id::Key;
 pub struct List;
 
 /// An operation on a list.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The list.
     pub key: Key,
@@ -25,7 +25,7 @@ pub struct Op {
 }
 
 /// An action on a list.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Read all of it.
     Read,
@@ -34,7 +34,7 @@ pub enum Action {
 }
 
 /// The result of an operation on a list.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Ret {
     /// All items, oldest first.
     Items(Vec<u64>),

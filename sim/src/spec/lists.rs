@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::text::{NotAnAnswer, NotAnOperation};
 use super::{Spec, list};
@@ -21,7 +21,7 @@ use crate::base::id::Key;
 pub struct Lists;
 
 /// A transaction.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The operations on lists, in order. Each sees the effects of those before it.
     pub steps: Vec<list::Op>,
@@ -29,7 +29,7 @@ pub struct Op {
 
 /// The lists that a transaction has read, in order. A boxed slice, because every protocol copies
 /// results of the size of the largest.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Ret(pub Box<[Vec<u64>]>);
 
 impl Spec for Lists {

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Spec;
 use super::semantics::{Access, Semantics};
@@ -20,7 +20,7 @@ use crate::base::id::Key;
 pub struct Map;
 
 /// A transaction.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The map.
     pub key: Key,
@@ -29,7 +29,7 @@ pub struct Op {
 }
 
 /// A step of a transaction.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Step {
     /// Read this entry.
     Read(u64),
@@ -38,7 +38,7 @@ pub enum Step {
 }
 
 /// The results of the reads of a transaction, in order; `None` for an entry that was never written.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Ret(pub Vec<Option<u64>>);
 
 impl Step {

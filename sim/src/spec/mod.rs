@@ -13,9 +13,9 @@
 //! recorded histories of other systems.
 
 use std::fmt::{Debug, Display};
-use std::hash::Hash;
+use std::hash::{Hash, Hasher};
 
-use serde::Serialize;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::base::id::Key;
 
@@ -201,7 +201,7 @@ impl<State> Footprint<State> {
 }
 
 /// All objects of a service: the state machine that a protocol replicates.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug)]
 pub struct Objects<S: Spec> {
     states: Vec<S::State>,
 }
@@ -211,6 +211,34 @@ impl<S: Spec> Default for Objects<S> {
         Objects { states: Vec::new() }
     }
 }
+
+impl<S: Spec> Serialize for Objects<S> {
+    fn serialize<T: Serializer>(&self, serializer: T) -> Result<T::Ok, T::Error> {
+        serializer.collect_seq(self.iter())
+    }
+}
+
+impl<'de, S: Spec<State: Deserialize<'de>>> Deserialize<'de> for Objects<S> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut objects = Objects::default();
+        Vec::deserialize(deserializer)?.into_iter().for_each(|(key, state)| objects.insert(key, state));
+        Ok(objects)
+    }
+}
+
+impl<S: Spec> Hash for Objects<S> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.states.hash(state);
+    }
+}
+
+impl<S: Spec> PartialEq for Objects<S> {
+    fn eq(&self, other: &Self) -> bool {
+        self.states == other.states
+    }
+}
+
+impl<S: Spec> Eq for Objects<S> {}
 
 impl<S: Spec> Objects<S> {
     /// Carries out one operation. Returns the result.

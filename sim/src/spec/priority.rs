@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub use super::queue::Ret;
 use super::semantics::Semantics;
@@ -27,7 +27,7 @@ use crate::base::id::Key;
 pub struct PriorityQueue;
 
 /// An operation on a priority queue.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The priority queue.
     pub key: Key,
@@ -36,7 +36,7 @@ pub struct Op {
 }
 
 /// An action on a priority queue.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Put a value in.
     Insert {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Discipline, Footprint, Passage, Spec};
@@ -15,7 +15,7 @@ use crate::base::id::Key;
 pub struct Queue;
 
 /// An operation on a queue.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The queue.
     pub key: Key,
@@ -24,7 +24,7 @@ pub struct Op {
 }
 
 /// An action on a queue.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Put this value at the end.
     Enqueue(u64),
@@ -33,7 +33,7 @@ pub enum Action {
 }
 
 /// The result of an operation on a queue, a stack or a priority queue.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Ret {
     /// The value is in.
     Done,

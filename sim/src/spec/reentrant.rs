@@ -1,6 +1,6 @@
 //! A re-entrant lock: its holder may take it again, and gives it back as often.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Spec;
 use super::semaphore::{Action, Op, Ret};
@@ -23,7 +23,7 @@ use crate::base::id::Key;
 pub struct ReentrantLock;
 
 /// The holder, and how often it has taken the lock.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct State(Option<(u64, u64)>);
 
 impl Spec for ReentrantLock {

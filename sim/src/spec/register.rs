@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
@@ -14,7 +14,7 @@ use crate::base::id::Key;
 pub struct Register;
 
 /// An operation on a register.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The register.
     pub key: Key,
@@ -23,7 +23,7 @@ pub struct Op {
 }
 
 /// An action on a register.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Read it.
     Read,
@@ -32,7 +32,7 @@ pub enum Action {
 }
 
 /// The result of an operation on a register.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Ret {
     /// The value read; `None` if nothing was ever written.
     Value(Option<u64>),

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Spec;
 use crate::base::id::Key;
@@ -31,7 +31,7 @@ use crate::base::id::Key;
 pub struct Semaphore;
 
 /// An operation on a semaphore.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The semaphore.
     pub key: Key,
@@ -40,7 +40,7 @@ pub struct Op {
 }
 
 /// An action on a semaphore.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Set the number of permits, if it was not set before and no permit is held.
     Init(u64),
@@ -51,11 +51,11 @@ pub enum Action {
 }
 
 /// Whether the action succeeded.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Ret(pub bool);
 
 /// The state of a semaphore.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct State {
     /// The number of permits, if it was set; else there is one.
     permits: Option<u64>,

@@ -1,7 +1,9 @@
 //! A replicated service: its objects, and a session for each client, which makes each of the
 //! client's operations happen exactly once (Ongaro's thesis §6.3).
 
-use std::hash::Hash;
+use std::hash::{Hash, Hasher};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::base::digest::Digest;
 use crate::base::id::{ClientId, Key, OpId};
@@ -10,7 +12,8 @@ use crate::spec::{Objects, Spec};
 /// The state that operations have made: the same on every node that has applied the same ones.
 ///
 /// A client has one operation open at a time and numbers them in order, so a session keeps only the
-/// last result. Sessions are never closed: a run has a fixed number of clients.
+/// last result. Sessions are never closed, and a restart adds none: the client keeps its id, and
+/// continues with higher numbers. The whole state can be serialized as a snapshot.
 ///
 /// Whether an operation is a duplicate is a rule of the protocol. It is passed to each call as
 /// `is_duplicate(last, seq)`, where `last` is the client's last operation that was applied.
@@ -57,6 +60,34 @@ impl<R> Applied<'_, R> {
 impl<S: Spec> Default for Service<S> {
     fn default() -> Self {
         Service::new()
+    }
+}
+
+impl<S: Spec> Hash for Service<S> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u64(self.digest());
+    }
+}
+
+/// The serialized form of a [`Service`].
+#[derive(Serialize, Deserialize)]
+struct Snapshot<O, R> {
+    objects: O,
+    sessions: Vec<(OpId, R)>,
+}
+
+impl<S: Spec> Serialize for Service<S> {
+    fn serialize<T: Serializer>(&self, serializer: T) -> Result<T::Ok, T::Error> {
+        Snapshot { objects: &self.objects, sessions: self.sessions().collect() }.serialize(serializer)
+    }
+}
+
+impl<'de, S: Spec<State: Deserialize<'de>, Ret: Deserialize<'de>>> Deserialize<'de> for Service<S> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let Snapshot { objects, sessions } = Snapshot::deserialize(deserializer)?;
+        let mut service = Service { objects, ..Service::new() };
+        sessions.into_iter().for_each(|(last, ret)| service.restore_session(last, ret));
+        Ok(service)
     }
 }
 

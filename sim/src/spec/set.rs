@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Spec;
 use super::semantics::{Access, Semantics};
@@ -15,7 +15,7 @@ use crate::base::id::Key;
 pub struct Set;
 
 /// An operation on a set.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The set.
     pub key: Key,
@@ -24,7 +24,7 @@ pub struct Op {
 }
 
 /// An action on a set.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Add this element.
     Add(u64),
@@ -37,7 +37,7 @@ pub enum Action {
 }
 
 /// The result of an operation on a set.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Ret {
     /// Whether an addition or a removal changed the set, or whether the element is there.
     Bool(bool),

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::semantics::Semantics;
 use super::{Footprint, Spec};
@@ -13,7 +13,7 @@ use crate::base::id::Key;
 pub struct SignedCounter;
 
 /// An operation on a counter.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The counter.
     pub key: Key,
@@ -22,7 +22,7 @@ pub struct Op {
 }
 
 /// An action on a counter.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Read it.
     Read,
@@ -31,7 +31,7 @@ pub enum Action {
 }
 
 /// The value of the counter after the operation.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Ret(pub i64);
 
 impl Spec for SignedCounter {

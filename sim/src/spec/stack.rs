@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub use super::queue::Ret;
 use super::{Discipline, Footprint, Passage, Spec};
@@ -13,7 +13,7 @@ use crate::base::id::Key;
 pub struct Stack;
 
 /// An operation on a stack.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The stack.
     pub key: Key,
@@ -22,7 +22,7 @@ pub struct Op {
 }
 
 /// An action on a stack.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Put this value on top.
     Push(u64),

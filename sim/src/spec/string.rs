@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::semantics::{Edit, Items, Semantics};
 use super::{Footprint, Spec};
@@ -15,7 +15,7 @@ pub struct Str;
 
 /// A text that is shared by its copies, because states are copied much more often than they are
 /// changed.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Text(Arc<str>);
 
 impl From<&str> for Text {
@@ -25,7 +25,7 @@ impl From<&str> for Text {
 }
 
 /// An operation on a string.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op {
     /// The string.
     pub key: Key,
@@ -34,7 +34,7 @@ pub struct Op {
 }
 
 /// An action on a string.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Read all of it.
     Get,
@@ -45,7 +45,7 @@ pub enum Action {
 }
 
 /// The result of an operation on a string.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Ret {
     /// The whole string.
     Text(Text),

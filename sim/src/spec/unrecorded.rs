@@ -7,7 +7,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::semantics::Semantics;
 use super::{Footprint, Passage, Spec};
@@ -29,7 +29,7 @@ use crate::base::id::Key;
 pub struct UnrecordedResults<S>(PhantomData<S>);
 
 /// An operation.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Op<O> {
     /// The operation on the object.
     pub op: O,
@@ -38,7 +38,7 @@ pub struct Op<O> {
 }
 
 /// The result, if it was recorded.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Ret<R>(pub Option<R>);
 
 impl<S: Spec> Spec for UnrecordedResults<S> {

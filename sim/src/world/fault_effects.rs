@@ -88,6 +88,7 @@ impl Core<'_> {
             }
             Action::Redeliver(redelivery) => self.redeliver(redelivery),
             Action::Request { nodes, is_read } => self.request_operations(nodes, *is_read),
+            Action::RestartClients { nodes } => self.restart_clients(nodes),
             Action::Stop { nodes, control } => self.stop_programs(nodes, control, fault),
             Action::Exec { nodes, command } => self.send_control(nodes, Control::Exec(command.clone())),
             Action::Application { nodes, how } => self.begin_application_fault(fault, nodes, how),
@@ -193,6 +194,7 @@ impl Core<'_> {
             | Action::Command { .. }
             | Action::Redeliver(_)
             | Action::Request { .. }
+            | Action::RestartClients { .. }
             | Action::Exec { .. } => {
                 unreachable!("never in force")
             }

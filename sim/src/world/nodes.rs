@@ -120,7 +120,7 @@ pub(super) trait Nodes: Inspector {
     fn resume_effects(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop;
 
     // Life cycle.
-    fn before_run(&self, seed: Seed);
+    fn before_run(&mut self, seed: Seed);
     fn reseeds(&self) -> &[(crate::base::time::Instant, u64)];
     fn fault_handler(&self) -> Option<&dyn crate::node::hosted::FaultHandler>;
     /// Drops the timers and deferred effects of a node. Its last state stays, for `voter_sets`.

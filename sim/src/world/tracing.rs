@@ -77,7 +77,8 @@ impl Core<'_> {
             TracedEffect::CancelTimer(timer) => self.note(format!("cancel timer {timer:?}")),
             TracedEffect::Reached { milestone, lease } => {
                 let lease = lease.filter(|_| self.traits.clock_bound.is_some());
-                let clock = self.machines[node.index()].clock.read(self.now);
+                let clock = &self.machines[node.index()].clock;
+                let (lease, clock) = (lease.map(|until| clock.comparable(until, self.now)), clock.read(self.now));
                 let clocks = lease.map(|until| format!(", lease valid until {until}, local clock at {clock}"));
                 self.note(format!("reached {}{}", milestone.name, clocks.unwrap_or_default()));
             }

@@ -48,7 +48,7 @@ impl AsyncNode for Service {
     type Invariants = NoInvariants;
 
     async fn run(flaw: Flaw, disk: Recovered<Op>, io: Io<Self>) {
-        let restarted = io.monotonic() > Instant::ZERO + Span::secs(3_600) + Span::millis(300);
+        let restarted = io.now() > Instant::ZERO + Span::secs(3_600) + Span::millis(300);
         assert!(!(flaw == Flaw::PanicsWithoutJournal && restarted && disk.records.is_empty()), "no journal");
         let mut counters = Objects::<Counter>::default();
         for op in disk.intact() {

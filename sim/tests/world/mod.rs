@@ -11,6 +11,7 @@ mod learners;
 mod membership;
 mod own;
 mod progress;
+mod real_servers;
 mod rules;
 mod state_coverage;
 mod swarm;

@@ -33,6 +33,7 @@ pub(super) struct Disruptions<'a> {
     pub(super) preferred: &'static [&'static str],
     /// Whether nodes have a next version.
     pub(super) upgrades: bool,
+    pub(super) client_restarts: bool,
 }
 
 /// Creates a fault from parameters in scenario syntax. A target may be a name that only the
@@ -59,7 +60,7 @@ impl Disruptions<'_> {
         let commands = self.model.commands.len() as u32;
         // Late duplicates and limited capacity can exceed a bound on message delays.
         let may_delay = u32::from(self.model.under_way.is_none());
-        let kinds: [(u32, &[&str], Sampler<Self>); 16] = [
+        let kinds: [(u32, &[&str], Sampler<Self>); 17] = [
             (20, &["crash"], Self::crash),
             (20, &["isolate"], Self::isolate),
             (6, &["partition"], |_, _| vec![fault("partition", &[])]),
@@ -76,6 +77,9 @@ impl Disruptions<'_> {
             (7 * commands, self.model.commands, Self::command),
             (if self.upgrades { 7 } else { 0 }, &["upgrade"], |_, node| vec![fault("upgrade", &[("node", node)])]),
             (if self.disks > 0 { 3 } else { 0 }, &["wipe", "rot"], Self::lose_disk),
+            (if self.client_restarts { 6 } else { 0 }, &["client-restart"], |_, node| {
+                vec![fault("client-restart", &[("node", node)])]
+            }),
         ];
         let is_preferred = |names: &[&str]| names.iter().any(|name| self.preferred.contains(name));
         let kinds = kinds.map(|(weight, names, sampler)| {

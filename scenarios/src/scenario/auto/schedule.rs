@@ -70,6 +70,7 @@ impl<'a> Schedule<'a> {
                 disks,
                 preferred,
                 upgrades: protocol.hunt.upgrades,
+                client_restarts: protocol.hunt.client_restarts,
             },
             electorate,
             has_focus: focus.is_some(),

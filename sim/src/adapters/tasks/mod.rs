@@ -16,7 +16,7 @@ use crate::base::time::{Instant, Ppm, Span};
 use crate::facts::log::Log;
 use crate::facts::view::View;
 use crate::facts::{Cluster, Command, ConsensusChecks, Milestone, Observation, VoterSet};
-use crate::node::{Ctx, DiskError, Invariants, LeaseReads, Message, Node, Op, Recovered};
+use crate::node::{Ctx, DiskError, Encoding, Invariants, LeaseReads, Message, Node, Op, Recovered};
 use crate::spec::{Data, Spec};
 
 use executor::Executor;
@@ -110,6 +110,9 @@ pub trait AsyncNode: Sized + 'static {
 
     /// The replicated log in the state. See [`Node::LOG`]. All rules but `restart` are checked.
     const LOG: Option<fn(&Self::State) -> &dyn Log> = None;
+
+    /// The encoding of a service that also runs as a real server. See [`Node::ENCODING`].
+    const ENCODING: Option<Encoding<Tasks<Self>>> = None;
 
     /// See [`Node::CONSENSUS_CHECKS`].
     #[doc(hidden)]
@@ -280,6 +283,7 @@ impl<A: AsyncNode> Node for Tasks<A> {
     const EPOCH_NAME: &'static str = A::EPOCH_NAME;
     const MILESTONES: &'static [Milestone] = A::MILESTONES;
     const LOG: Option<fn(&Self) -> &dyn Log> = if A::LOG.is_some() { Some(|tasks| tasks) } else { None };
+    const ENCODING: Option<Encoding<Self>> = A::ENCODING;
     const CONSENSUS_CHECKS: ConsensusChecks = A::CONSENSUS_CHECKS;
     const ADAPTER_COMMANDS: Option<&'static [&'static str]> = A::ADAPTER_COMMANDS;
 

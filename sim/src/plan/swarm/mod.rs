@@ -37,7 +37,7 @@ pub static SWARM: &[Param] = &[
         default: DefaultValue::Value(Literal::Text("all")),
         doc: "the fault types from which each seed samples extra faults, within the protocol's fault model and in \
              addition to the planned faults: \"all\", \"none\" or a list of types; only the strategy `auto` \
-             samples \"redeliver\" and \"client-request\"",
+             samples \"redeliver\", \"client-request\" and \"client-restart\"",
     },
     Param {
         name: "config",

@@ -177,7 +177,7 @@ impl Rules {
         (peer.at.step, peer.when) = (self.steps, self.now);
         if self.lease_length.is_some() {
             // A clock that is set back must not undo the evidence of earlier steps.
-            let clock = machine.clock.read(core.now).max(machine.clock.read_monotonic(core.now));
+            let clock = machine.clock.read(core.now).max(machine.clock.read_steady(core.now));
             peer.at.clock = peer.at.clock.max(clock.as_nanos());
         }
         let position = if step.writes { machine.disk.position().written + 1 } else { peer.synced };

@@ -138,10 +138,12 @@ impl Rules {
         let node = step.node;
         self.peers[node.index()].lease_until = step.lease_until;
         let (Some(until), Some(length)) = (step.lease_until, self.lease_length) else { return };
-        let begin = until.as_nanos().saturating_sub(length.as_nanos());
+        let clock = &core.machines[node.index()].clock;
+        let end = clock.comparable(until, core.now);
+        let begin = end.as_nanos().saturating_sub(length.as_nanos());
         let demand = Demand::AfterTime { epoch, clock: begin };
         if step.observation.role == Role::Leader
-            && until > core.machines[node.index()].clock.read(core.now)
+            && end > clock.read(core.now)
             && !self.has_quorum(step, Purpose::Read, demand)
         {
             let action = format!("{node} takes a lease of at most {length} until {until} on its clock");

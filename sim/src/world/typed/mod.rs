@@ -4,6 +4,7 @@
 mod checks;
 mod debugging;
 mod effects;
+mod encoding;
 mod inspector;
 mod process;
 mod rules;
@@ -52,14 +53,7 @@ impl<'a, N: Node> Typed<'a, N> {
     pub(super) fn new(plan: &'a Plan, config: &'a N::Config, hooks: &'a Hooks) -> Self {
         let mut processes = Vec::new();
         let clients = hooks.hosting.map_or(0, |_| plan.clients.count);
-        processes.resize_with(plan.nodes + clients, || Process {
-            state: None,
-            timers: TimerNames::new(),
-            records: Vec::new(),
-            first_record: 0,
-            awaiting_sync: VecDeque::new(),
-            interrupted: Vec::new(),
-        });
+        processes.resize_with(plan.nodes + clients, Process::new);
         Typed {
             config,
             next_version: None,
@@ -82,6 +76,7 @@ impl<'a, N: Node> Typed<'a, N> {
     /// Most events are messages, so their handler has its own copy.
     #[inline(always)]
     fn after_handler_inline(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
+        self.encode_effects(core, node);
         let checks_restart = self.check_step(core, node);
         let stop = if self.effects.is_empty() { Stop::Done } else { self.apply_effects(core, node) };
         // Hosted nodes are not copyable. The constant removes this code for other protocols.
@@ -186,16 +181,19 @@ impl<N: Node> Nodes for Typed<'_, N> {
 
     fn on_message(&mut self, core: &mut Core<'_>, from: NodeId, to: NodeId, msg: Handle) -> Stop {
         self.tell_rules(|rules| rules.receive(from, to, msg));
-        let ctx = &mut context(core, to, &mut self.effects);
-        self.processes[to.index()].running().on_message(from, self.messages.take(msg), ctx);
+        let process = &mut self.processes[to.index()];
+        let msg = process.receive(core, from, to, self.messages.take(msg));
+        process.running().on_message(from, msg, &mut context(core, to, &mut self.effects));
         self.after_handler_inline(core, to)
     }
 
     fn on_request(&mut self, core: &mut Core<'_>, to: NodeId, id: RequestId, op: usize) -> Stop {
         self.note_request(core, id, op);
-        let (operation, node) = (&core.history::<N::Service>()[op], self.processes[to.index()].running());
-        node.on_request_target(operation.node);
-        node.on_request(id, operation.op.clone(), &mut context(core, to, &mut self.effects));
+        let (operation, process) = (&core.history::<N::Service>()[op], &mut self.processes[to.index()]);
+        process.running().on_request_target(operation.node);
+        let op = operation.op.clone();
+        let op = process.receive_operation(core, id.op.client, op);
+        process.running().on_request(id, op, &mut context(core, to, &mut self.effects));
         self.after_handler(core, to)
     }
 
@@ -229,6 +227,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
             Input::Control(control) => state.on_hosted_control(control, ctx),
             Input::DiskError(error) => {
                 state.on_disk_error(error, ctx);
+                self.encode_effects(core, node);
                 self.check_disk_error(core, node);
                 match self.apply_effects(core, node) {
                     Stop::Done => {}
@@ -308,7 +307,8 @@ impl<N: Node> Nodes for Typed<'_, N> {
         self.hooks.hosting
     }
 
-    fn before_run(&self, seed: crate::base::rng::Seed) {
+    fn before_run(&mut self, seed: crate::base::rng::Seed) {
+        self.choose_encoding(seed);
         N::before_hosted_run(self.config, seed);
     }
 

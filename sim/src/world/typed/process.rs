@@ -21,9 +21,23 @@ pub(super) struct Process<N: Node> {
     pub(super) awaiting_sync: VecDeque<EffectOf<N>>,
     /// Effects that wait for the end of a pause.
     pub(super) interrupted: Vec<EffectOf<N>>,
+    /// Whether this run passes the node's values through its encoding.
+    pub(super) encodes: bool,
 }
 
 impl<N: Node> Process<N> {
+    pub(super) fn new() -> Self {
+        Process {
+            state: None,
+            timers: TimerNames::new(),
+            records: Vec::new(),
+            first_record: 0,
+            awaiting_sync: VecDeque::new(),
+            interrupted: Vec::new(),
+            encodes: false,
+        }
+    }
+
     pub(super) fn record(&self, id: RecordId) -> &N::Record {
         &self.records[(id - self.first_record) as usize]
     }
@@ -40,7 +54,7 @@ impl<N: Node> Process<N> {
 
     pub(super) fn read(&self, first_boot: bool, records: &[Stored<RecordId>]) -> Recovered<N::Record> {
         let read = |stored: &Stored<RecordId>| match *stored {
-            Stored::Intact(id) => Stored::Intact(self.record(id).clone()),
+            Stored::Intact(id) => self.read_back(self.record(id)).map_or(Stored::Damaged, Stored::Intact),
             Stored::Damaged => Stored::Damaged,
         };
         Recovered { first_boot, records: records.iter().map(read).collect() }

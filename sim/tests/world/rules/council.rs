@@ -48,6 +48,8 @@ pub(super) struct Setup {
     pub(super) is_chain: bool,
     pub(super) declares_relays: bool,
     pub(super) has_leases: bool,
+    /// Whether leases use the monotonic clock.
+    pub(super) is_monotonic: bool,
     pub(super) hides_state: bool,
 }
 
@@ -98,6 +100,10 @@ pub(super) struct Council<const HAS_LOG: bool> {
 impl<const HAS_LOG: bool> Council<HAS_LOG> {
     fn has(&self, defect: Defect) -> bool {
         self.setup.defect == defect
+    }
+
+    fn clock(&self, ctx: &Ctx<'_, Self>) -> Instant {
+        if self.setup.is_monotonic { ctx.monotonic() } else { ctx.now() }
     }
 
     fn ask(&mut self, topic: Topic, entry: Option<(OpId, Op)>, ctx: &mut Ctx<'_, Self>) {
@@ -156,7 +162,7 @@ impl<const HAS_LOG: bool> Council<HAS_LOG> {
                 ctx.reply(*id, self.service.read(op));
             }
             Topic::Lease(asked) => {
-                let begin = if self.has(Defect::LeaseFromReceipt) { ctx.now() } else { Instant::nanos(asked) };
+                let begin = if self.has(Defect::LeaseFromReceipt) { self.clock(ctx) } else { Instant::nanos(asked) };
                 self.lease = Some(begin + LEASE);
             }
         }
@@ -211,7 +217,7 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
             self.role = Role::Candidate;
             self.ask(Topic::Elect(self.epoch + 1), None, ctx);
         } else if self.setup.has_leases {
-            self.ask(Topic::Lease(ctx.now().as_nanos()), None, ctx);
+            self.ask(Topic::Lease(self.clock(ctx).as_nanos()), None, ctx);
         }
     }
 
@@ -223,7 +229,7 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
             self.ask(Topic::Store(self.log.len() as u64 + 1), Some((id.op, op)), ctx);
         } else if self.has(Defect::ReadsLocally) {
             ctx.reply(id, self.service.read(&op));
-        } else if self.lease.is_some_and(|until| ctx.now() < until) {
+        } else if self.lease.is_some_and(|until| self.clock(ctx) < until) {
             ctx.reply(id, self.service.read(&op));
             ctx.reached(BY_LEASE);
         } else {

@@ -81,6 +81,19 @@ fn each_defect_breaks_its_rule() {
 }
 
 #[test]
+fn a_lease_is_checked_by_either_clock_after_a_restart() {
+    let mut plan = plan();
+    let crash = shaketable_sim::faults::PlannedFault::new("crash", &[("node", "n1")]).expect("a fault");
+    plan.faults = vec![crash.at(Span::micros(100)).lasting(Span::millis(5), Span::millis(5))];
+    for is_monotonic in [false, true] {
+        let correct = run::<true>(&plan, Setup { has_leases: true, is_monotonic, ..Setup::default() });
+        assert!(gaps(&correct).is_empty() && correct.coverage.restarts == 1 && correct.coverage.commits > 10);
+        let wrong = run::<true>(&plan, Setup { is_monotonic, ..with(Defect::LeaseFromReceipt) });
+        assert_eq!(violation(wrong).signature(), "invariant/lease-quorum", "{is_monotonic}");
+    }
+}
+
+#[test]
 fn a_run_continues_past_a_disabled_rule() {
     let mut plan = plan();
     plan.disable_properties(&["invariant/commit-quorum".to_owned()]);

@@ -172,6 +172,7 @@ impl Builder<'_> {
             disks: 0,
             preferred: &["partition", "loss", "narrow-link"],
             upgrades: false,
+            client_restarts: false,
         };
         let faults = disruptions.sample(node, longest);
         self.add(faults.into_iter().map(|fault| fault.at(start)));
