@@ -22,6 +22,8 @@ pub(super) const MESSAGES: &[&str] = &[
     "Voted",
     "Fetch",
     "Ranges",
+    "Sent",
+    "Missing",
     "Transferred",
 ];
 

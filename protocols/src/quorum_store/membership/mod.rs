@@ -18,7 +18,8 @@ mod agreement;
 mod transfer;
 mod types;
 
-use shaketable_sim::base::id::{NodeId, RequestId};
+use shaketable_sim::base::id::{Key, NodeId, RequestId};
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::check::invariant::{InvariantViolation, Now, Property, Selection};
 use shaketable_sim::facts::{Cluster, Command, KeyShare, Milestone, Observation, Role, VoterSet};
 use shaketable_sim::machine::Stored;
@@ -49,6 +50,8 @@ pub struct RingNode {
     proposer: Proposer,
     /// `Some` on the next members, during a change.
     transfer: Option<Transfer>,
+    /// For each next member, the first key and the number of the last `Ranges` sent to it.
+    sent: Map<NodeId, (Key, u64)>,
     /// The keys that transfers have brought since the node booted.
     keys_received: usize,
 }
@@ -89,8 +92,8 @@ impl Node for RingNode {
 
     fn boot(config: &Config, disk: Recovered<Self::Record>, ctx: &mut Ctx<'_>) -> Self {
         let store = Store::start(config, &disk, ctx);
-        let (acceptor, proposer) = Default::default();
-        let mut node = RingNode { store, acceptor, goal: None, proposer, transfer: None, keys_received: 0 };
+        let (acceptor, proposer, sent) = Default::default();
+        let mut node = RingNode { store, acceptor, goal: None, proposer, transfer: None, sent, keys_received: 0 };
         let mut view = None;
         for record in disk.records {
             let Stored::Intact(Layer::Membership(saved)) = record else { continue };
@@ -227,6 +230,8 @@ impl RingNode {
             Body::Voted(acceptor) => self.on_voted(from, acceptor, ctx),
             Body::Fetch { first } => self.on_fetch(from, first, ctx),
             Body::Ranges { first, records, next } => self.on_ranges(from, first, &records, next, ctx),
+            Body::Sent { first, copy } => self.on_sent(from, first, copy, ctx),
+            Body::Missing { first, copy } => self.on_missing(from, first, copy, ctx),
             Body::Transferred {} => self.on_transferred(from, ctx),
             Body::Ring(_) | Body::Store(_) | Body::Contested(_) => {}
         }
@@ -247,7 +252,7 @@ impl RingNode {
     fn adopt(&mut self, view: View, ctx: &mut Ctx<'_>) {
         ctx.write(Layer::Membership(Box::new(Saved::Ring(view.clone()))));
         self.goal.take_if(|goal| goal == view.next.as_ref().unwrap_or(&view.members));
-        (self.acceptor, self.proposer) = Default::default();
+        (self.acceptor, self.proposer, self.sent) = Default::default();
         self.enter(view, ctx);
         self.continue_change(ctx);
     }

@@ -2,6 +2,9 @@
 //!
 //! A replica that keeps a key needs nothing: if each new replica has every write and every promise
 //! of an old quorum, no more replicas lack them than before.
+//!
+//! A part can be large, so a source repeats it only if a small message behind it has arrived first.
+//! Otherwise, retries would keep a slow link full.
 
 use std::collections::BTreeSet;
 
@@ -48,7 +51,29 @@ impl RingNode {
         true
     }
 
-    pub(super) fn on_fetch(&self, from: NodeId, first: Key, ctx: &mut Ctx<'_>) {
+    pub(super) fn on_fetch(&mut self, from: NodeId, first: Key, ctx: &mut Ctx<'_>) {
+        match self.sent.get(&from) {
+            Some(&(last, copy)) if first <= last => {
+                ctx.after_sync(|ctx| self.send(from, Body::Sent { first, copy }, ctx))
+            }
+            _ => self.send_ranges(from, first, ctx),
+        }
+    }
+
+    pub(super) fn on_sent(&self, from: NodeId, first: Key, copy: u64, ctx: &mut Ctx<'_>) {
+        if self.transfer.as_ref().is_some_and(|it| !it.is_complete && it.cursors.get(&from) == Some(&first)) {
+            self.send(from, Body::Missing { first, copy }, ctx);
+        }
+    }
+
+    pub(super) fn on_missing(&mut self, from: NodeId, first: Key, copy: u64, ctx: &mut Ctx<'_>) {
+        if self.sent.get(&from).is_none_or(|&(_, last)| last == copy) {
+            self.send_ranges(from, first, ctx);
+        }
+    }
+
+    fn send_ranges(&mut self, from: NodeId, first: Key, ctx: &mut Ctx<'_>) {
+        self.sent.insert(from, (first, self.sent.get(&from).map_or(0, |(_, copy)| copy + 1)));
         let (Some(replica), me) = (&self.store.replica, ctx.me()) else { return };
         let mut keys = replica.keys_from(first).filter(|&key| self.store.ring.moves(key, me, from));
         let mut records = Vec::new();

@@ -93,6 +93,16 @@ pub(super) enum Body {
         records: Vec<store::Record<State>>,
         next: Option<Key>,
     },
+    /// Answers a repeated `Fetch`. It follows the `Ranges` that the sender has numbered `copy`.
+    Sent {
+        first: Key,
+        copy: u64,
+    },
+    /// Those have not arrived before it, so they are lost.
+    Missing {
+        first: Key,
+        copy: u64,
+    },
     /// The sender has durably received its new keys.
     Transferred {},
     /// A `Told` whose replica has promised a later attempt than that of its version.
@@ -116,6 +126,8 @@ impl node::Message for Msg {
                 Body::Accept(_) => "Accept",
                 Body::Fetch { .. } => "Fetch",
                 Body::Ranges { .. } => "Ranges",
+                Body::Sent { .. } => "Sent",
+                Body::Missing { .. } => "Missing",
                 Body::Transferred {} => "Transferred",
             },
         }
