@@ -198,3 +198,66 @@ fn keys_that_would_have_no_effect_are_errors() {
         assert_contains(&text(&directory, &[&format!("--set=clients={clients}")], 2), &[message]);
     }
 }
+
+#[test]
+fn a_growing_queue_meets_no_bound_that_the_end_of_the_run_has_saved() {
+    let directory = project("growing-queue", SERVER);
+    for bound in ["p99 <= 400ms", "succeeded >= 99.9%"] {
+        let bound = format!("--set=expect.bounds={bound}");
+        text(&directory, &["--set=clients.rate=1300", &bound], 4);
+        let output = text(&directory, &["--set=clients.rate=700,1300", &bound], 4);
+        assert_contains(&output, &["the highest `clients.rate` that meets the bounds is 700"]);
+    }
+}
+
+#[test]
+fn the_start_up_does_not_lower_the_throughput_at_a_rate() {
+    let [rate] = figures(&project("start-up", CALM), "--duration=1s --set=clients.rate=1000", ["ops/s"]);
+    assert!((900e3..1_100e3).contains(&rate), "{rate}");
+}
+
+#[test]
+fn utilizations_follow_the_load() {
+    let [busy] = figures(&project("busy", SERVER), "--set=clients.rate=400", ["cpu-busy"]);
+    assert!((360e3..460e3).contains(&busy), "{busy}");
+    let link = "network.bandwidth = 1_000_000\nclients = { workload = 'register', reads = 0, value-size = 10_000 }";
+    let directory = project("link", &format!("{CALM}{link}"));
+    let [busy] = figures(&directory, "--duration=10s --set=clients.rate=15", ["link-busy"]);
+    assert!((200e3..500e3).contains(&busy), "two copies of 150 kB a second: {busy}");
+    let [sent, busy] =
+        figures(&directory, "--set=clients.rate=100 --set=check.disable=liveness", ["bytes-sent", "link-busy"]);
+    assert!(sent <= 6e6 && busy > 800e3, "three interfaces carry at most 6 MB: {sent} {busy}");
+}
+
+#[test]
+fn retries_do_not_multiply_the_bytes_of_a_join() {
+    let scenario = "protocol = 'ring'\nnodes = 4\nduration = '6s'\nseeds = '0..1'\nring.members = 3\n\
+        network.bandwidth = 1_000_000\nfault = [{ reconfigure = { node = 'n1', members = 'all', at = '3s' } }]\n\
+        clients = { reads = 0, keys = 200, rate = 20, until = '2s', value-size = 10_000 }";
+    let [time, keys, bytes] = figures(&project("join", scenario), "", ["rebalance", "keys-moved", "bytes-received:n4"]);
+    assert!(keys > 10.0 && bytes < keys * 10e3 * 3.0 * 2.0 && time < 2e9, "{time} {keys} {bytes}");
+}
+
+#[test]
+fn an_uptime_that_omits_unavailable_keys_says_so() {
+    let scenario = "protocol = 'ring'\nnodes = 6\nduration = '3s'\nseeds = '0..1'\n\
+        clients = { keys = 1000, rate = 200, count = 300 }\n\
+        fault = [{ crash = { node = ['n1', 'n4'], at = '0s', for = '3s' } }]";
+    let output = text(&project("partial", scenario), &["--columns=uptime"], 0);
+    assert_contains(&output, &["downtime counts only outages of all keys"]);
+}
+
+#[test]
+fn distributions_of_failures_and_repairs_give_their_share_of_the_time() {
+    let scenario = "protocol = 'ring'\nnodes = 3\nduration = '20s'\nseeds = '0..1'\nclients.pause = '5s'\n\
+        [[fault]]\ncrash = { node = 'n1', every.exponential.mean = '20ms', for.exponential.mean = '20ms' }";
+    let [crashes] = figures(&project("repairs", scenario), "", ["crashes"]);
+    assert!((450.0..550.0).contains(&crashes), "one for each 40 ms: {crashes}");
+}
+
+#[test]
+fn a_wrong_parameter_blames_no_workload() {
+    let directory = project("parameter", "protocol = 'ring'\nring.load-factor = 0.9\nclients.reads = 100");
+    let output = text(&directory, &[], 2);
+    assert!(output.contains("load-factor") && !output.contains("weights of"), "{output}");
+}

@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde_json::{Value, json};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::plan::bound::{BOUNDS, SHARE};
+use shaketable_sim::result::remark::RemarkKind;
 
 use super::checks::Checklist;
 use super::quantity::Quantity;
@@ -31,6 +32,7 @@ pub(crate) struct Point<'a> {
 pub(crate) enum Answer {
     /// It passes, so its bounds hold too.
     Met,
+    /// It has missed a bound, or has stopped serving altogether.
     Missed,
     /// It has neither passed nor missed a bound, for example because another check has failed.
     Undecided,
@@ -73,11 +75,14 @@ pub(crate) fn is_bound(signature: &str) -> bool {
 
 impl Point<'_> {
     pub(crate) fn answer(&self) -> Answer {
-        match self.tested.outcome {
-            Outcome::Passed => Answer::Met,
-            Outcome::Violated if self.tested.violations.iter().any(|found| is_bound(&found.signature)) => {
-                Answer::Missed
-            }
+        let Tested { outcome, coverage, seeds, violations, .. } = self.tested;
+        // Any run may end in a long wait, but an overload lets many do so.
+        let is_open = coverage.evidence.nothing_tested > seeds.ran / 10
+            && coverage.evidence.remarks.iter().any(|(remark, _)| remark.kind == RemarkKind::UndecidedBound);
+        let is_miss = |signature: &str| is_bound(signature) || signature == "liveness/service";
+        match outcome {
+            Outcome::Passed if !is_open => Answer::Met,
+            Outcome::Violated if violations.iter().any(|found| is_miss(&found.signature)) => Answer::Missed,
             _ => Answer::Undecided,
         }
     }

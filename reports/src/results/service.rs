@@ -119,6 +119,11 @@ impl ServiceFigures {
             .map(|(part, whole)| ratio(part, whole, MILLION).unwrap_or(0).min(MILLION))
     }
 
+    /// Returns the share of the time under load that was downtime, in parts per million.
+    pub(crate) fn share_down(&self) -> u64 {
+        ratio(self.downtime.sum, self.loaded, MILLION).unwrap_or(0)
+    }
+
     /// Adds the runs of later seeds.
     pub fn add(&mut self, later: &ServiceFigures) {
         if later.failover.max > self.failover.max {

@@ -204,7 +204,8 @@ fn without_requests(scenario: &Tested, style: Style) -> Option<Block> {
     block.title(Tint::Doubtful, "not exercised", &title);
     block.line("scenario", &scenario.name);
     for same in nodes.chunk_by(|one, other| one.1 == other.1) {
-        let names: Vec<String> = same.iter().map(|(node, _)| node.to_string()).collect();
+        let mut names: Vec<String> = same.iter().take(10).map(|(node, _)| node.to_string()).collect();
+        names.extend((same.len() > 10).then(|| format!("and {} more", grouped(same.len() as u64 - 10))));
         let seeds = format!("{} of {}", grouped(same[0].1), counted(scenario.seeds.ran, "seed"));
         block.line("nodes", &format!("{} in {seeds}", names.join(", ")));
     }

@@ -1,5 +1,6 @@
 //! How the figures of a sweep and their spreads are written.
 
+use super::grouped;
 use crate::results::service::MILLION;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -13,6 +14,8 @@ pub(crate) enum Notation {
     SmallPercentage,
     /// Thousandths, with three significant digits.
     Decimal,
+    /// Thousandths, as a whole number with separators.
+    Whole,
     /// Thousandths, with one decimal.
     Tenths,
     /// Thousandths, with two decimals.
@@ -33,6 +36,7 @@ impl Notation {
             (Notation::Percentage, _) => exact(value / 100, 100) + "%",
             (Notation::SmallPercentage, _) => decimal(value, 10_000) + "%",
             (Notation::Decimal, _) => decimal(value, 1_000),
+            (Notation::Whole, _) => grouped(value.saturating_add(500) / 1_000),
             (Notation::Tenths, _) => exact(value.saturating_add(50) / 100, 10),
             (Notation::Hundredths, _) => exact(value.div_ceil(10), 100),
         }

@@ -46,7 +46,8 @@ pub(crate) fn selected_cells(figures: &ServiceFigures) -> Vec<(String, Reading)>
             Unit::Millionths => Notation::SmallPercentage,
             Unit::Thousandths => Notation::Decimal,
             Unit::Count if column.summary().0 < Some(10_000) => Notation::Hundredths,
-            Unit::Count => Notation::Tenths,
+            Unit::Count if column.summary().0 < Some(1_000_000) => Notation::Tenths,
+            Unit::Count => Notation::Whole,
         };
         let (value, range) = column.summary();
         let pooled = HEADS.iter().position(|head| *head == column.head).map(|index| usual[index]);
@@ -105,6 +106,19 @@ pub(crate) fn downtime_note(figures: &ServiceFigures) -> Option<String> {
         .then(|| "the latencies omit the downtime, unless `clients.rate` is set".to_owned())
 }
 
+/// Returns a caveat if the user asks for the uptime, and far more requests failed than it explains.
+fn partial_outage_note(configuration: &Configuration) -> Option<String> {
+    let Configuration { figures, bounds, .. } = configuration;
+    let heads = figures.columns().map(|column| &column.head);
+    let mut names = heads.chain(bounds.iter().map(|bound| &bound.figure.name));
+    let is_asked = names.any(|name| name.ends_with("uptime") || name.ends_with("downtime"));
+    let failed = figures.overall()[0].filter(|&failed| is_asked && failed > figures.share_down() + MILLION / 100)?;
+    Some(format!(
+        "{}% of the requests failed; downtime counts only outages of all keys, so bound `succeeded`",
+        failed / 10_000
+    ))
+}
+
 /// Returns the caveats without which the figures would mislead.
 pub(crate) fn notes(tested: &Tested, configuration: &Configuration) -> Vec<String> {
     let (figures, mut notes) = (&configuration.figures, Vec::new());
@@ -135,6 +149,7 @@ pub(crate) fn notes(tested: &Tested, configuration: &Configuration) -> Vec<Strin
         }
     }
     notes.extend(unsent_notes(figures));
+    notes.extend(partial_outage_note(configuration));
     if figures.timeout_bound > figures.runs() / 2 {
         notes.push("the clients' own timeout may dominate the outage; compare a lower `clients.timeout`".to_owned());
     }

@@ -80,7 +80,7 @@ impl Part {
                     Remark::new(RemarkClass::Checked, "met-share", &describe(&bound, sample), "")
                 }
                 Answer::Met if sample.undecided > 0 => {
-                    Remark::new(RemarkClass::Gap, "undecided-bound", &open_waits(&bound, sample), LONGER_RUNS)
+                    Remark::new(RemarkClass::Gap, RemarkKind::UndecidedBound, &open_waits(&bound, sample), LONGER_RUNS)
                 }
                 Answer::Met | Answer::Missed | Answer::Undecided(_) => continue,
             };
@@ -127,7 +127,7 @@ impl Part {
     }
 }
 
-const LONGER_RUNS: &str = "let the faults end before `duration`, as a [heal] does";
+const LONGER_RUNS: &str = "let the faults end before `duration`, as a [heal] does, or lower an overload";
 
 fn open_waits(bound: &Bound, sample: Sample) -> String {
     let when = if bound.figure.unit() == Unit::Nanoseconds { "during that wait" } else { "early or in an outage" };

@@ -81,7 +81,7 @@ pub static SCHEDULE: &[Param] = &[
         name: "every",
         shape: Shape::Delay,
         default: DefaultValue::Absent,
-        doc: "inject the fault repeatedly, waiting this long (sampled from the range or distribution) before each injection",
+        doc: "inject the fault repeatedly, waiting this long (sampled from the range or distribution) before each injection; with a distribution, it skips a target that it still affects",
     },
     Param {
         name: "when",

@@ -44,13 +44,15 @@ pub(crate) const OF_CLIENTS: [(&str, Unit); 13] = [
 ];
 
 /// Those that exist for each node, besides the milestones.
-pub(crate) const OF_NODES: [(&str, Unit); 16] = [
+pub(crate) const OF_NODES: [(&str, Unit); 18] = [
     ("messages/op", Unit::Thousandths),
     ("requests", Unit::Count),
     ("served", Unit::Count),
     ("bytes-sent", Unit::Count),
     ("bytes-received", Unit::Count),
     ("bytes/op", Unit::Thousandths),
+    ("cpu-busy", Unit::Millionths),
+    ("link-busy", Unit::Millionths),
     ("catch-up", Unit::Nanoseconds),
     ("lag", Unit::Count),
     ("keys-stored", Unit::Count),

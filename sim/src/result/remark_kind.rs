@@ -48,6 +48,8 @@ kinds! {
     IncompleteWorkload = "incomplete-workload",
     /// No seed has measured a bound.
     TooFewSeeds = "too-few-seeds",
+    /// Some seeds have ended before they could decide a bound.
+    UndecidedBound = "undecided-bound",
     /// Some nodes or clients did not have to recover.
     ExemptRecovery = "exempt-recovery",
     /// No client has observed the end of a wait within the recovery bound.

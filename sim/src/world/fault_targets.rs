@@ -4,10 +4,10 @@
 use super::Core;
 use super::machine::Machine;
 use crate::base::id::{Endpoint, NodeId};
-use crate::base::rng::Stream;
+use crate::base::rng::{Delay, Stream};
 use crate::facts::Role;
 use crate::faults::protocols::is_redelivery;
-use crate::faults::{Action, PlannedFault, nodes, settle_node};
+use crate::faults::{Action, PlannedFault, Start, nodes, settle_node};
 use crate::node::groups::Duty;
 use crate::param::target::{ClusterView, NodeView, Subject, Target};
 use crate::param::{Args, Shape, Value};
@@ -16,6 +16,29 @@ use crate::result::Obstacle;
 impl Core<'_> {
     /// Returns the parameters of a fault with nothing left to chance, or why it cannot be injected.
     pub(super) fn resolve(
+        &self,
+        fault: &PlannedFault,
+        view: &ClusterView<'_>,
+        rng: &mut Stream,
+    ) -> Result<Args, Obstacle> {
+        let args = self.resolve_targets(fault, view, rng)?;
+        if self.awaits_repair(fault, &args) { Err(Obstacle::NoTarget) } else { Ok(args) }
+    }
+
+    /// Returns whether a fault that follows a distribution is still in force on the same targets.
+    /// What has failed cannot fail again, so `every` is the time to a failure.
+    fn awaits_repair(&self, fault: &PlannedFault, args: &Args) -> bool {
+        let is_repeated = |earlier: &Args| {
+            args.iter().all(|(name, value)| !matches!(value, Value::Target(_)) || earlier.get(name) == Some(value))
+        };
+        let is_same = |other: &PlannedFault| other.kind.name == fault.kind.name && other.args == fault.args;
+        let mut own =
+            self.injector.in_force().filter(|(index, ..)| is_same(&self.plan.faults[self.injector.origin(*index)]));
+        matches!(fault.start, Start::Every(Delay::Exponential { .. } | Delay::LogNormal { .. }))
+            && own.any(|(_, earlier, _)| is_repeated(&earlier.args))
+    }
+
+    fn resolve_targets(
         &self,
         fault: &PlannedFault,
         view: &ClusterView<'_>,

@@ -76,6 +76,7 @@ impl Core<'_> {
         self.waits.owners = self.meter.is_some().then(Vec::new);
         self.waits.is_closed_loop =
             !self.plan.clients.open && !self.clients.is_empty() && self.turn(0) == NextRequest::Paced;
+        self.waits.has_rate = self.plan.clients.rate.is_some();
         self.start_measuring_load();
     }
 

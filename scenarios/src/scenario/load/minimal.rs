@@ -21,7 +21,8 @@ impl Parser<'_> {
         let usual = protocol.default_workload()?;
         let empty = Raw { at: 0..0, kind: RawKind::Table(Vec::new()) };
         let (config, errors) = parse_table(&[protocol.params], self.root.get(protocol.name).unwrap_or(&empty));
-        if !errors.is_empty() || self.root.get("recorded").is_some() {
+        let config = if errors.is_empty() { config } else { Args::defaults(protocol.params) };
+        if self.root.get("recorded").is_some() {
             return Some(usual);
         }
         let clients = self.root.get("clients").unwrap_or(&empty);

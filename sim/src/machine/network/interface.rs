@@ -60,6 +60,12 @@ impl Reservations {
         done
     }
 
+    /// Returns the reserved time after `now`.
+    fn backlog(&self, now: Instant) -> Span {
+        let later = self.0.iter().rev().take_while(|(_, end)| **end > now);
+        later.fold(Span::ZERO, |total, (&start, &end)| total + end.since(start.max(now)))
+    }
+
     fn end(&self) -> Instant {
         self.0.last_key_value().map_or(Instant::ZERO, |(_, &end)| end)
     }
@@ -105,8 +111,16 @@ impl Interfaces {
         self.nodes.iter().map(|node| node.outgoing.end().max(node.incoming.end())).max().unwrap_or_default()
     }
 
-    pub(super) fn traffic(&self, node: NodeId) -> Traffic {
-        self.nodes[node.index()].traffic
+    /// Returns the bytes of a node until `now`, without those that still wait for its interface.
+    pub(super) fn traffic(&self, node: NodeId, now: Instant) -> Traffic {
+        let (Interface { outgoing, incoming, traffic }, rate) =
+            (&self.nodes[node.index()], self.bandwidth.unwrap_or(0));
+        let waiting =
+            |side: &Reservations| (u128::from(side.backlog(now).as_nanos()) * u128::from(rate) / 1_000_000_000) as u64;
+        Traffic {
+            sent: traffic.sent.saturating_sub(waiting(outgoing)),
+            received: traffic.received.saturating_sub(waiting(incoming)),
+        }
     }
 }
 

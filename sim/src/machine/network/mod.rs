@@ -114,8 +114,8 @@ impl Network {
     }
 
     /// Returns the bytes of a node, if messages are measured.
-    pub(crate) fn traffic(&self, node: NodeId) -> Option<Traffic> {
-        Some(self.interfaces.as_ref()?.traffic(node))
+    pub(crate) fn traffic(&self, node: NodeId, now: Instant) -> Option<Traffic> {
+        Some(self.interfaces.as_ref()?.traffic(node, now))
     }
 
     /// Draws all randomness from another seed from here on.

@@ -38,17 +38,18 @@ fn percentile_figures(waits: &[(Span, bool)]) -> Vec<(&'static str, Measurement)
 /// `failed` have failed.
 fn add_unsent(figures: &mut Figures, of: Option<Endpoint>, demand: &Demand, (all, failed): (u64, u64), give_up: Span) {
     let (dropped, omitted) = (demand.dropped(), demand.omitted());
-    if dropped + omitted == 0 {
+    if dropped + omitted + demand.undecided == 0 {
         return;
     }
-    let values = |demand: &Demand| {
+    let values = |demand: &Demand, lost: u64| {
         // The requests of an open stall are not yet among the failed ones, as dropped arrivals are.
         let failed = failed + demand.omitted_above(give_up.as_nanos()) + (demand.dropped() - dropped);
-        let succeeded = ratio(failed, all + omitted, MILLION).map(|it| ("succeeded", MILLION.saturating_sub(it)));
+        let succeeded =
+            ratio(failed + lost, all + omitted + lost, MILLION).map(|it| ("succeeded", MILLION.saturating_sub(it)));
         let percentiles = RANKS.map(|(name, rank)| (name, demand.percentile(rank as u64)));
         percentiles.into_iter().chain([("mean-latency", demand.mean())]).chain(succeeded)
     };
-    for ((name, value), (_, worst)) in values(demand).zip(values(&demand.at_worst())) {
+    for ((name, value), (_, worst)) in values(demand, 0).zip(values(&demand.at_worst(), demand.undecided)) {
         figures.set_unsent(name, of, Unsent { value, worst, dropped, omitted });
     }
 }
@@ -86,7 +87,8 @@ impl Waits {
             },
         );
         figures.set("downtime", None, sample.downtime);
-        let measured = sample.time_under_load - self.started.max(first.invoked.at).since(first.invoked.at);
+        let measured =
+            sample.time_under_load - self.started.since(self.start_of_load(first.invoked.at).min(self.started));
         let down = ratio(sample.downtime.as_nanos(), measured.as_nanos(), MILLION);
         down.into_iter().for_each(|down| figures.set("uptime", None, MILLION.saturating_sub(down)));
         for (total, name) in [("messages-sent", "messages/op"), ("bytes-sent", "bytes/op")] {

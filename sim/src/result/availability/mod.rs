@@ -121,6 +121,8 @@ pub struct Waits {
     of_dropped: Vec<usize>,
     /// Whether a client sends its next request only after a response.
     pub(crate) is_closed_loop: bool,
+    /// Whether arrivals queue. Those during the start-up are then discarded.
+    pub(crate) has_rate: bool,
     /// The start and the length of each outage that may count as downtime.
     outages: Vec<(Instant, Span)>,
     /// The time of the last success.
@@ -129,6 +131,8 @@ pub struct Waits {
     lengths: Vec<Span>,
     /// The indexes of those that are only lower bounds, because they have had no success.
     open: Vec<usize>,
+    /// The queued arrivals among those that have not failed yet.
+    undecided: u64,
     /// Whether the run has ended during an outage in which a request has failed or is overdue.
     ends_unserved: bool,
     /// The client of each, if the run measures its figures.
@@ -178,6 +182,8 @@ struct ClientWait {
     has_timed_out: bool,
     /// The requests that were given up, or were overdue at the end.
     failed: u64,
+    /// Whether its last request is open at the end, and has not failed yet.
+    is_undecided: bool,
 }
 
 impl Waits {
@@ -192,7 +198,8 @@ impl Waits {
                     earlier: Vec::new(),
                     stalls: Vec::new(),
                     has_timed_out: false,
-                    failed: 0
+                    failed: 0,
+                    is_undecided: false,
                 };
                 clients
             ],
@@ -202,10 +209,12 @@ impl Waits {
             queued: 0,
             of_dropped: Vec::new(),
             is_closed_loop: false,
+            has_rate: false,
             outages: Vec::new(),
             served: Instant::ZERO,
             lengths: Vec::new(),
             open: Vec::new(),
+            undecided: 0,
             ends_unserved: false,
             owners: None,
             longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All, total: Span::ZERO },
@@ -316,9 +325,11 @@ impl Waits {
     }
 
     /// Ends all waits with the run. Under load, some requests are always in flight. Their waits
-    /// count as open only if they have failed, are overdue, or have outlasted all others.
+    /// count as open only if they have failed, are overdue, or have outlasted all others. A
+    /// queue may still be growing, so the last quarter of its waits is not among those others.
     pub(crate) fn finish(&mut self, end: Instant) {
-        let usual = self.lengths.iter().copied().max().unwrap_or_default().min(self.timeout);
+        let settled = self.lengths.len() - if self.has_rate { self.lengths.len() / 4 } else { 0 };
+        let usual = self.lengths[..settled].iter().copied().max().unwrap_or_default().min(self.timeout);
         self.ends_unserved = self.classes.iter().any(|class| class.has_failed() || class.length(end) > self.timeout);
         self.measure_total(end);
         for affects in [Affected::All, Affected::Writes, Affected::Reads] {
@@ -327,7 +338,9 @@ impl Waits {
         self.failovers.measure(end);
         for index in 0..self.clients.len() {
             let client = &mut self.clients[index];
-            if client.current.is_some_and(|(_, invoked)| end.since(invoked) > self.timeout) {
+            let age = client.current.map_or(Span::ZERO, |(_, invoked)| end.since(invoked));
+            client.is_undecided = self.has_rate && usual < age && age <= self.timeout;
+            if age > self.timeout {
                 (client.failed, self.last_failure) = (client.failed + 1, end);
             }
             let (has_failed, first) = (!client.earlier.is_empty(), self.lengths.len());

@@ -30,6 +30,7 @@ impl Waits {
     pub(super) fn measure_queue(&mut self, end: Instant, usual: Span) {
         for length in self.queue.iter().map(|&arrival| end.since(arrival)) {
             self.open.extend((length > usual).then_some(self.lengths.len()));
+            self.undecided += u64::from(usual < length && length <= self.timeout);
             self.lengths.push(length);
         }
         self.queue.retain(|&arrival| end.since(arrival) > self.timeout);

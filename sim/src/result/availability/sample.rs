@@ -155,8 +155,13 @@ impl Waits {
         }
     }
 
-    /// Returns the time from the first request to the last request, success or failure, or to the
-    /// end of the longest outage. It omits the pause between the workload and the final reads.
+    /// Returns when the load has begun, given the time of the first request.
+    pub(super) fn start_of_load(&self, first: Instant) -> Instant {
+        if self.has_rate { first.max(self.started) } else { first }
+    }
+
+    /// Returns the time from the start of the load to the last request, success or failure, or to
+    /// the end of the longest outage. It omits the pause between the workload and the final reads.
     fn time_under_load<S: Spec>(&self, history: &History<S>, until: Instant) -> Span {
         let Some(first) = history.first() else { return Span::ZERO };
         let latest = |operations: &[Operation<S>], least| {
@@ -165,7 +170,7 @@ impl Waits {
         let end = latest(history, self.last_failure.max(self.longest.start + self.longest.duration));
         let (workload, rest) = history.split_at(history.partition_point(|it| it.invoked.at < until).max(1));
         let pause = rest.first().map_or(Span::ZERO, |next| next.invoked.at.since(latest(workload, until)));
-        end.since(first.invoked.at + pause)
+        end.since(end.min(self.start_of_load(first.invoked.at) + pause))
     }
 
     /// Finds the keys whose requests kept stalling while other keys were served. Returns the

@@ -37,6 +37,8 @@ pub(super) struct Demand {
     open: Vec<(u64, u64)>,
     /// The arrivals that never had a response.
     dropped: u64,
+    /// The unusually long waits at the end, whose requests may still fail.
+    pub(super) undecided: u64,
 }
 
 impl Demand {
@@ -55,7 +57,7 @@ impl Demand {
     /// Returns the demand if the open stalls never end, so that their requests get no response.
     pub(super) fn at_worst(&self) -> Demand {
         let dropped = self.dropped + self.open.iter().map(|(_, count)| count).sum::<u64>();
-        Demand { known: self.known.clone(), omitted: self.omitted.clone(), open: Vec::new(), dropped }
+        Demand { known: self.known.clone(), omitted: self.omitted.clone(), open: Vec::new(), dropped, ..*self }
     }
 
     /// Returns the number of omitted requests that would have waited longer than this.
@@ -106,9 +108,11 @@ impl Waits {
             }
         }
         all.known.sort_unstable();
-        all.dropped = self.of_dropped.len() as u64;
+        (all.dropped, all.undecided) = (self.of_dropped.len() as u64, self.undecided);
         for (index, demand) in each.iter_mut().enumerate() {
             demand.known.sort_unstable();
+            demand.undecided = self.clients[index].is_undecided.into();
+            all.undecided += demand.undecided;
             if self.is_closed_loop {
                 [demand.omitted, demand.open] = self.omitted_by(ClientId::at(index), &demand.known, time);
                 all.omitted.extend(&demand.omitted);

@@ -1,8 +1,9 @@
-//! The figures of load: bytes, served requests, and the duration of a rebalancing.
+//! The figures of load: bytes, served requests, utilizations, and the duration of a rebalancing.
 
 use crate::base::id::{Endpoint, NodeId};
-use crate::base::time::Instant;
-use crate::result::figures::{Figures, Measurement};
+use crate::base::time::{Instant, Span};
+use crate::machine::network::Traffic;
+use crate::result::figures::{Figures, Measurement, ratio};
 use crate::world::Core;
 
 /// The state of these measurements.
@@ -12,6 +13,8 @@ pub(in crate::world) struct Load {
     responses: Vec<u64>,
     /// The requests that each node declares to have served, in the processes that have ended.
     served: Vec<Option<u64>>,
+    /// The time for which the processor of each node has been busy.
+    busy: Vec<Span>,
     /// Whether each node has data to move. Empty unless `rebalance` is requested.
     is_moving: Vec<bool>,
     /// When a membership change took a step, or a node had moved its last data.
@@ -23,7 +26,8 @@ impl Core<'_> {
     pub(in crate::world) fn start_measuring_load(&mut self) {
         let Some(meter) = &mut self.meter else { return };
         (meter.load.responses, meter.load.served) = (vec![0; self.plan.nodes], vec![None; self.plan.nodes]);
-        if self.plan.requests(&["bytes-sent", "bytes-received", "bytes/op"]) {
+        meter.load.busy = vec![Span::ZERO; self.plan.nodes];
+        if self.plan.requests(&["bytes-sent", "bytes-received", "bytes/op", "link-busy"]) {
             self.network.count_bytes();
         }
         if self.plan.requests(&["rebalance"]) {
@@ -44,6 +48,12 @@ impl Core<'_> {
         let (Some(meter), Some(nodes)) = (&mut self.meter, &self.nodes) else { return };
         if let (Some(total), Some(count)) = (meter.load.served.get_mut(node.index()), nodes.load(node).served) {
             *total.get_or_insert(0) += count;
+        }
+    }
+
+    pub(in crate::world) fn measure_work(&mut self, node: NodeId, time: Span) {
+        if let Some(busy) = self.meter.as_mut().and_then(|meter| meter.load.busy.get_mut(node.index())) {
+            *busy = *busy + time;
         }
     }
 
@@ -68,8 +78,9 @@ impl Core<'_> {
         for node in NodeId::all(self.plan.nodes) {
             let served =
                 if is_declared { load.served[node.index()].unwrap_or(0) } else { load.responses[node.index()] };
-            let traffic = self.network.traffic(node).into_iter();
-            let bytes = traffic.flat_map(|it| [("bytes-sent", it.sent), ("bytes-received", it.received)]);
+            let traffic = self.network.traffic(node, end);
+            self.add_utilization(node, load.busy[node.index()], traffic, figures, end);
+            let bytes = traffic.into_iter().flat_map(|it| [("bytes-sent", it.sent), ("bytes-received", it.received)]);
             // The responses of programs pass through the machines of their clients.
             for (name, count) in bytes.chain(self.hosted.is_none().then_some(("served", served))) {
                 [Some(Endpoint::Node(node)), None].into_iter().for_each(|of| figures.add(name, of, count));
@@ -77,6 +88,20 @@ impl Core<'_> {
         }
         if let Some(longest) = self.longest_rebalancing(load, end) {
             figures.set("rebalance", None, longest);
+        }
+    }
+
+    /// Adds the shares of the time under load in which a node's processor and interface were busy.
+    fn add_utilization(&self, node: NodeId, busy: Span, traffic: Option<Traffic>, figures: &mut Figures, end: Instant) {
+        const MILLION: u64 = 1_000_000;
+        let clients = &self.plan.clients;
+        let time = clients.until().map_or(end, |until| until.min(end)).since(clients.start.min(end)).as_nanos();
+        let bytes = traffic.zip(self.plan.network.bandwidth);
+        let link = bytes.and_then(|(it, rate)| ratio(it.sent.max(it.received), rate, 1_000 * MILLION));
+        for (name, busy) in [("cpu-busy", (busy > Span::ZERO).then(|| busy.as_nanos())), ("link-busy", link)] {
+            if let Some(share) = busy.and_then(|busy| ratio(busy, time, MILLION)) {
+                figures.raise(name, Endpoint::Node(node), share.min(MILLION).into());
+            }
         }
     }
 
