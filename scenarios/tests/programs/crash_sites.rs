@@ -200,3 +200,46 @@ fn a_scenario_can_name_a_site_or_turn_the_pass_off() {
     project.run(&kill("crash-sites = true", "write stat"), 4);
     assert!(project.run(&kill("", "write state"), 2).contains("crash-sites = true"));
 }
+
+/// Returns a journal that only the pass tests, with these types of faults besides power losses.
+fn page_cache(mistake: &str, faults: &str) -> Project {
+    let project = Project::new("page_cache", mistake);
+    let text = format!(
+        r#"protocol = 'program'
+nodes = 1
+duration = '2s'
+clients = {{ count = 2, pause = '50ms' }}
+[program]
+command = './page_cache {mistake}'
+start = 'ready'
+log.ready = 'ready'
+[program.operations]
+port = 7000
+write = {{ tcp = "{{key}} {{value}}\n", ok = 'ok' }}
+read = {{ tcp = "{{key}}\n", value = 'ok (\d+)', absent = 'none' }}
+{}"#,
+        ONLY_SITES.replace("'kill'", faults)
+    );
+    file(&project.0, "s.toml", &text);
+    project
+}
+
+#[test]
+#[ignore = "nightly"]
+fn reads_and_then_a_power_loss_expose_data_that_is_only_in_the_page_cache() {
+    for (mistake, fault) in [("ignores-eio", "fail-sync"), ("boot-fsync-only", "fail-sync"), ("no-boot-sync", "kill")] {
+        let project = page_cache(mistake, &format!("'{fault}', 'read-back'"));
+        let hunted = hunt(&project, &["--runs=12", "--fail-fast"], 1);
+        assert_eq!(hunted["found"][0]["signature"], "linearizability/read", "{mistake}");
+        let case = hunted["found"][0]["reproduce"].as_str().and_then(|line| line.rsplit(' ').next()).expect("a case");
+        assert_has(&project.expect(&["replay", case], 1), &["exactly as recorded"]);
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_journal_that_is_rewritten_at_each_start_tolerates_reads_and_a_power_loss() {
+    let hunted = hunt(&page_cache("none", "'kill', 'fail-sync', 'read-back'"), &["--runs=40"], 0);
+    let tolerated = sites(&hunted, "tolerated");
+    assert!(tolerated.contains(&"start to sync journal") && tolerated.contains(&"sync journal"), "{hunted}");
+}

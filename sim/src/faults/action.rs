@@ -129,6 +129,8 @@ pub enum Action {
         /// The disturbance.
         how: Box<ApplicationFault>,
     },
+    /// Let the clients of programs only read, until the fault ends.
+    ReadBack,
     /// Deliver copies of earlier messages, once.
     Redeliver(Box<Redelivery>),
     /// Let idle clients send one request to each of these nodes.
@@ -176,6 +178,7 @@ impl Action {
             Action::Links { links, .. } => {
                 links.iter().flat_map(|(from, to)| [node(from), node(to)]).flatten().collect()
             }
+            Action::ReadBack => BTreeSet::new(),
             Action::Redeliver(fault) => fault.links.iter().flat_map(|&(from, to)| [from, to]).collect(),
             Action::Crash { nodes, .. }
             | Action::Request { nodes, .. }

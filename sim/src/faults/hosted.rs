@@ -13,7 +13,7 @@ use crate::param::target::ClusterView;
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 
 /// The faults that only programs support.
-pub static HOSTED_FAULTS: [FaultType; 12] = [
+pub static HOSTED_FAULTS: [FaultType; 13] = [
     KILL,
     FaultType {
         name: "terminate",
@@ -83,6 +83,15 @@ pub static HOSTED_FAULTS: [FaultType; 12] = [
     applications::CHANGE_ADDRESS,
     applications::ROLLING_RESTART,
     applications::KILL_CHILD,
+    FaultType {
+        name: "read-back",
+        doc: "makes clients read all keys repeatedly, so that no write repairs a damaged file; it has no effect on \
+             workloads without final reads",
+        params: &[],
+        instantaneous: false,
+        resolve: |args, _, _| Some(args.clone()),
+        action: |_, _| Action::ReadBack,
+    },
 ];
 
 /// The parameter of a stop that orders the restarts of services.

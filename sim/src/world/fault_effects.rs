@@ -89,6 +89,7 @@ impl Core<'_> {
             Action::Redeliver(redelivery) => self.redeliver(redelivery),
             Action::Request { nodes, is_read } => self.request_operations(nodes, *is_read),
             Action::RestartClients { nodes } => self.restart_clients(nodes),
+            Action::ReadBack => self.force_read_back().into(),
             Action::Stop { nodes, control } => self.stop_programs(nodes, control, fault),
             Action::Exec { nodes, command } => self.send_control(nodes, Control::Exec(command.clone())),
             Action::Application { nodes, how } => self.begin_application_fault(fault, nodes, how),
@@ -188,6 +189,7 @@ impl Core<'_> {
             }
             Action::Application { nodes, .. } => self.end_application_fault(applied, nodes),
             Action::Stop { nodes, .. } => self.restart_programs(nodes, applied),
+            Action::ReadBack => {}
             Action::Rot { .. }
             | Action::Misdirect { .. }
             | Action::Jump { .. }

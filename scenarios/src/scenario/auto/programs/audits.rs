@@ -15,7 +15,7 @@ use crate::scenario::auto::disruption::fault;
 use crate::scenario::auto::sample::{percent, scale};
 
 /// The time for the requests in progress to complete.
-const DRAIN: Span = Span::millis(50);
+pub(super) const DRAIN: Span = Span::millis(50);
 
 const DOWNTIME: Span = Span::millis(10);
 

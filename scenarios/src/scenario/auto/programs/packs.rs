@@ -79,8 +79,9 @@ impl Scenario {
         let unit = self.recovery_unit();
         let is_cluster = self.has_peers() && !self.has_services();
         let stops_all = trial.after_restart || matches!(trial.fault, SiteFault::Blackout | SiteFault::KillEach);
-        match trial.fault {
-            SiteFault::FailedSync => ERROR_TO_STOP + self.stop_after_error(trial).map_or(unit, |audit| audit.length),
+        match self.sequel(trial) {
+            Some(sequel) => sequel.length,
+            None if trial.fault.is_disk_error() => ERROR_TO_STOP + unit,
             _ if is_cluster && stops_all => DOWNTIME + scale(unit, 170),
             // Many stops hit a follower, and the others keep working.
             _ if is_cluster => DOWNTIME + scale(unit, 50),
@@ -163,8 +164,8 @@ impl Scenario {
             // The sync has only started.
             let lasting = self.plan.disk.sync.longest() + Span::millis(1);
             own[0].lasting = Some(Delay::Fixed(lasting));
-            own.extend(self.stop_after_error(*trial).into_iter().flat_map(|stop| stop.starting(ERROR_TO_STOP)));
         }
+        own.extend(self.sequel(*trial).into_iter().flat_map(|sequel| sequel.starting(Span::ZERO)));
 
         let mut faults = Vec::new();
         match &aim.follows {

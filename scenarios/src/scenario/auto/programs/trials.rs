@@ -5,13 +5,15 @@ use serde::{Deserialize, Serialize};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::param::Value;
 use shaketable_verdicts::classes::Classes;
 
-use super::audits::Audit;
+use super::audits::{Audit, DRAIN};
 use super::builder::planned;
 use super::{AT_ONCE, earliest};
 use crate::programs::keys::search::{enable_crash_sites, has_crash_sites};
+use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::scenario::auto::sample::scale;
 
@@ -51,6 +53,11 @@ pub(crate) enum SiteFault {
     None,
     /// A kill of each node of a cluster when it reaches the site, so that no replica is intact.
     KillEach,
+    /// A failed sync, then only reads, then a power loss. What the program acknowledges or serves
+    /// in between may be only in the page cache, and a write to the same page would make it durable.
+    FailedSyncThenLoss,
+    /// The same with a kill that leaves unsynced data for the recovery to find.
+    KillThenLoss,
 }
 
 impl SiteFault {
@@ -59,13 +66,23 @@ impl SiteFault {
         match self {
             Kill | KillEach | None => Classes::RESTART,
             PowerLoss(_) | Torn | Blackout | UnsyncedStartup => Classes::POWER_LOSS,
-            FailedSync => Classes::from_iter([Classes::DISK, Classes::POWER_LOSS]),
+            KillThenLoss => Classes::from_iter([Classes::RESTART, Classes::POWER_LOSS]),
+            FailedSync | FailedSyncThenLoss => Classes::from_iter([Classes::DISK, Classes::POWER_LOSS]),
             FullDisk => Classes::from_iter([Classes::DISK, Classes::RESTART]),
         }
     }
 
     pub(crate) fn is_disk_error(self) -> bool {
-        matches!(self, SiteFault::FailedSync | SiteFault::FullDisk)
+        self.fails_sync() || self == SiteFault::FullDisk
+    }
+
+    pub(crate) fn fails_sync(self) -> bool {
+        matches!(self, SiteFault::FailedSync | SiteFault::FailedSyncThenLoss)
+    }
+
+    /// Returns whether clients only read from this fault until after a power loss.
+    pub(crate) fn reads_before_loss(self) -> bool {
+        matches!(self, SiteFault::FailedSyncThenLoss | SiteFault::KillThenLoss)
     }
 }
 
@@ -140,8 +157,11 @@ impl Scenario {
 
     /// The same with another name for the node, such as `it`.
     pub(super) fn site_fault_on(&self, fault: SiteFault, node: NodeId, name: &str) -> Option<PlannedFault> {
+        if fault.reads_before_loss() {
+            self.read_back().and(self.widest_power_loss(node))?;
+        }
         let planned = match fault {
-            SiteFault::Kill => planned("kill", name, &[])?,
+            SiteFault::Kill | SiteFault::KillThenLoss => planned("kill", name, &[])?,
             SiteFault::KillEach => {
                 let is_possible = self.site_fault(SiteFault::Blackout, node).is_some() && !self.has_services();
                 let kill = planned("kill", name, &[]).filter(|_| is_possible)?;
@@ -158,7 +178,7 @@ impl Scenario {
                 let is_possible = is_exposed && self.has_peers() && self.freedom.enables("blackouts");
                 planned("crash", "all", &[("disk", "lose-unsynced")]).filter(|_| is_possible)?
             }
-            SiteFault::FailedSync => planned("fail-sync", name, &[])?,
+            SiteFault::FailedSync | SiteFault::FailedSyncThenLoss => planned("fail-sync", name, &[])?,
             SiteFault::FullDisk => planned("full-disk", name, &[])?,
             SiteFault::UnsyncedStartup => {
                 return self.runtime.with_synced_startup(&self.config).and(self.widest_power_loss(node));
@@ -168,6 +188,8 @@ impl Scenario {
         let lasting = match fault {
             // A machine runs up to its next site within one instant, so that is all an error needs.
             SiteFault::FailedSync => AT_ONCE,
+            // The sync of a request in progress would write the page again.
+            SiteFault::FailedSyncThenLoss => self.plan.disk.sync.longest() + DRAIN,
             // After a short write, the error comes only with the next call.
             SiteFault::FullDisk => MESSAGE_TIME,
             _ => DOWNTIME,
@@ -186,15 +208,47 @@ impl Scenario {
         of_all.or_else(|| self.site_fault(SiteFault::Kill, node))
     }
 
-    /// Returns the faults that reveal the damage of a trial's disk error: an audit in a cluster.
-    pub(super) fn stop_after_error(&self, trial: SiteTrial) -> Option<Audit> {
-        let node = NodeId::at(trial.node);
+    fn read_back(&self) -> Option<PlannedFault> {
+        let kind = HOSTED_FAULTS.iter().find(|kind| kind.name == "read-back")?;
+        let fault = PlannedFault::of(kind, &[]).expect("it has no parameters");
+        (self.runtime.driver() == Driver::Clients && self.may_generate(&fault)).then_some(fault)
+    }
+
+    /// Returns the time from the fault of a trial to the stop that reveals its damage, if one
+    /// follows.
+    fn time_to_stop(&self, fault: SiteFault) -> Option<Span> {
+        match fault {
+            SiteFault::FailedSync | SiteFault::FullDisk => Some(ERROR_TO_STOP),
+            // A program may exit after the error, and must then be restarted and read.
+            SiteFault::FailedSyncThenLoss => Some(DRAIN + self.plan.disk.restart.1 + self.recovery_unit()),
+            SiteFault::KillThenLoss => Some(DOWNTIME + self.recovery_unit()),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the heal can wait for the power loss that a trial consists of.
+    pub(crate) fn has_time_for(&self, trial: SiteTrial) -> bool {
+        self.time_to_stop(trial.fault).filter(|_| trial.fault.reads_before_loss()).is_none_or(|delay| {
+            let end = trial.at.since(Instant::ZERO) + delay + DOWNTIME;
+            self.nearest_window(end) >= end
+        })
+    }
+
+    /// Returns the faults that reveal the damage of a trial: an audit in a cluster. Their times
+    /// count from the trial's own fault.
+    pub(super) fn sequel(&self, trial: SiteTrial) -> Option<Audit> {
+        let (node, delay) = (NodeId::at(trial.node), self.time_to_stop(trial.fault)?);
         // A power loss could undo the rename of a file whose write has failed.
         let kill = self.widest_kill(node).filter(|_| trial.fault == SiteFault::FullDisk);
         let stop = kill.or_else(|| self.widest_power_loss(node))?;
         let unit = self.recovery_unit();
         let stops_all = self.site_fault(SiteFault::Blackout, node).is_some();
-        Some(if stops_all { self.audit(stop, unit) } else { Audit { faults: vec![stop], length: DOWNTIME + unit } })
+        let audit =
+            if stops_all { self.audit(stop, unit) } else { Audit { faults: vec![stop], length: DOWNTIME + unit } };
+        let length = delay + audit.length;
+        let reads = self.read_back().filter(|_| trial.fault.reads_before_loss());
+        let reads = reads.map(|reads| reads.lasting(length, length).at(Span::ZERO));
+        Some(Audit { faults: reads.into_iter().chain(audit.starting(delay)).collect(), length })
     }
 
     /// Returns the run with only this trial.
@@ -207,14 +261,14 @@ impl Scenario {
         let mut end = stop + DOWNTIME.times(2);
         match trial.fault {
             SiteFault::None => end = self.fault_window(),
-            SiteFault::FailedSync | SiteFault::FullDisk => {
-                faults.push(self.site_fault(trial.fault, node)?.at(visit));
-                if let Some(stop) = self.stop_after_error(trial) {
-                    end = visit + ERROR_TO_STOP + stop.length;
-                    faults.extend(stop.starting(visit + ERROR_TO_STOP));
+            fault => {
+                let at = if fault.is_disk_error() { visit } else { stop };
+                faults.push(self.site_fault(fault, node)?.at(at));
+                if let Some(sequel) = self.sequel(trial) {
+                    end = at + sequel.length;
+                    faults.extend(sequel.starting(at));
                 }
             }
-            _ => faults.push(self.site_fault(trial.fault, node)?.at(stop)),
         }
         if trial.fault == SiteFault::UnsyncedStartup {
             run.config = self.config.clone();

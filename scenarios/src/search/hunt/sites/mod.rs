@@ -105,6 +105,7 @@ impl SitePass {
             let can_black_out = allows(SiteFault::Blackout, listing.first_visit(site).node);
             let mut candidates = listing.candidates(site, can_black_out);
             candidates.retain(|candidate| allows(candidate.run.fault, NodeId::at(candidate.run.node)));
+            candidates.retain(|candidate| scenario.has_time_for(candidate.run));
             if follows.is_some() {
                 candidates.retain(|candidate| candidate.aim.is_some() && candidate.stage <= Stage::Recovery);
             }

@@ -53,6 +53,10 @@ const EARLY_REPETITIONS: usize = 8;
 /// slowly.
 const SERVICE_REPETITIONS: usize = 3;
 
+/// The visits of a sync at which each fault is followed by reads and a power loss. A write may
+/// leave no trace, or a concurrent one may hide it.
+const LOSSES_AFTER_READS: usize = 2;
+
 /// The order of the trials. The earlier stages find the most bugs for their cost.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -221,7 +225,7 @@ impl<'a> Listing<'a> {
         let since = if repetition == 0 { Span::ZERO } else { visit.at.min(self.middle).since(Instant::ZERO) };
         let rare_since = (!self.after_restart && !self.is_frequent(site)).then_some(since);
         // A sync can only be failed before its end.
-        let failed_file = visit.site.subject_of(CrashSite::SYNC).filter(|_| fault == SiteFault::FailedSync);
+        let failed_file = visit.site.subject_of(CrashSite::SYNC).filter(|_| fault.fails_sync());
         let name = failed_file.map_or(visit.site.name.clone(), |file| format!("{} {file}", CrashSite::SYNC_START));
         let on_follower = self.is_for_follower(site, fault, repetition);
         let aim = SiteAim { site: name, rare_since, follows: None, on_follower };
@@ -261,6 +265,7 @@ impl<'a> Listing<'a> {
         }
         candidates.extend(self.partial_losses(fullest, unsynced(&visits[0])));
         candidates.extend(self.disk_error(visits));
+        candidates.extend(self.losses_after_reads(visits, most));
         candidates.extend(self.contexts(visits));
         candidates
     }
@@ -298,6 +303,25 @@ impl<'a> Listing<'a> {
             // A trigger follows its operation, and so comes too late to fail it.
             false => self.exact(index, (stage, SiteFault::FullDisk)),
         })
+    }
+
+    /// Returns the trials that keep a sync from making its data durable, and cut the power once
+    /// clients have read that data: a kill at the start of the sync, or its failure.
+    fn losses_after_reads(&self, visits: &[usize], most: usize) -> Vec<Candidate> {
+        let fault = match self.visits[visits[0]] {
+            _ if self.after_restart => return Vec::new(),
+            visit if starts_sync(visit) => SiteFault::KillThenLoss,
+            visit if ends_sync(visit) => SiteFault::FailedSyncThenLoss,
+            _ => return Vec::new(),
+        };
+        // Early visits leave time for the second fault, even if the heal is fixed.
+        let early = visits.partition_point(|index| self.visits[*index].at < self.middle).max(1);
+        let count = LOSSES_AFTER_READS.min(most).min(early);
+        let candidate = |repetition| {
+            let stage = if repetition == 0 { Stage::DiskErrors } else { Stage::Plausible };
+            self.candidate(visits[(repetition + 1) * early / count - 1], (stage, fault), repetition)
+        };
+        (0..count).map(candidate).collect()
     }
 
     /// Returns the place of a sync or a rename within its update, unless it precedes the node's

@@ -52,7 +52,7 @@ impl<'a> Observed<'a> {
         let has_stopped = applied.iter().any(is_stop) && coverage.faults_acted > 0;
         let has_acted = match fault {
             SiteFault::None => after_restart,
-            SiteFault::FailedSync | SiteFault::FullDisk => coverage.syncs_failed + coverage.writes_refused > 0,
+            _ if fault.is_disk_error() => coverage.syncs_failed + coverage.writes_refused > 0,
             SiteFault::UnsyncedStartup => has_stopped,
             _ => has_stopped && self.visits.iter().any(|visit| is_own(&visit)),
         };
@@ -212,7 +212,8 @@ impl SitePass {
             let own = injected.iter().filter(|(trial, _)| trial.node == visit.node.index() && trial.at < visit.at);
             let Some((trial, aim)) = own.max_by_key(|(trial, _)| trial.at) else { continue };
             // A chain of three stops is left to random runs.
-            let is_first_stop = !trial.after_restart && !trial.fault.is_disk_error();
+            let is_first_stop =
+                !trial.after_restart && !trial.fault.is_disk_error() && !trial.fault.reads_before_loss();
             if is_first_stop && !self.knows(&site_name(&groups, visit)) {
                 self.add_sites(scenario, &Listing::new(scenario, vec![visit], true), Some((aim, trial.fault)));
             }
