@@ -54,7 +54,7 @@ pub(crate) enum SiteFault {
     /// A kill of each node of a cluster when it reaches the site, so that no replica is intact.
     KillEach,
     /// A failed sync, then only reads, then a power loss. What the program acknowledges or serves
-    /// in between may be only in the page cache, and a write to the same page would make it durable.
+    /// in between may be only in the page cache, and a write to that page would repair it.
     FailedSyncThenLoss,
     /// The same with a kill that leaves unsynced data for the recovery to find.
     KillThenLoss,
