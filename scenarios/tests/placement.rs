@@ -67,3 +67,16 @@ fn a_large_ring_copies_keys_to_a_new_node_without_a_message_between_all_pairs() 
     assert_eq!(sweep["exit"], 0, "{sweep:#}");
     assert!(column(&sweep, "keys-moved")[0] > 0 && column(&sweep, "share-moved")[0] > 0, "{sweep:#}");
 }
+
+#[test]
+fn the_retries_after_a_join_and_a_crash_do_not_keep_the_links_full() {
+    let directory = folder("retry-storm");
+    let text = "protocol = 'ring'\nnodes = 4\nduration = '16s'\nring.members = 3\nheal = { at = '5s', within = '10s' }\n\
+        network = { delay = '1ms', bandwidth = 1_000_000 }\n\
+        clients = { rate = 30, workload = 'register', keys = 200, reads = 10, value-size = 4000 }\n\
+        [[fault]]\nreconfigure = { node = 'n1', members = 'all', at = '4s' }\n\
+        [[fault]]\ncrash = { node = 'n4', at = '4100ms', for = '500ms' }";
+    file(&directory, "s.toml", text);
+    let sweep = json_in(&directory, "run s.toml --seeds=0..3");
+    assert_eq!(sweep["exit"], 0, "{sweep:#}");
+}

@@ -32,6 +32,9 @@ pub(super) struct Task<S: Spec> {
 /// One is not enough, because the attempt that it has promised may still be in progress.
 const LATE_REFUSALS: u32 = 2;
 
+/// The longest wait before a retry, as a multiple of the first.
+const MAX_BACKOFF: u64 = 64;
+
 /// The repairs of one key. A repair ends with a write quorum, possibly before a replica refuses it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Repairs {
@@ -293,7 +296,13 @@ impl<S: Spec> Store<S> {
                     self.yield_or_claim(key, client, Deferred { write, rival: Some(promised), number, rounds }, ctx);
                 }
             }
-            Some(_) => self.ask(call, ctx),
+            Some(_) => {
+                if self.config.backs_off {
+                    let factor = self.backoffs.get_or_insert_with(call, || 1);
+                    *factor = MAX_BACKOFF.min(*factor * 2);
+                }
+                self.ask(call, ctx);
+            }
         }
     }
 
@@ -366,7 +375,7 @@ impl<S: Spec> Store<S> {
             };
             ctx.send(replica, N::message(msg, self.stamp()));
         }
-        let wait = ctx.rng().span(self.config.retry);
+        let wait = ctx.rng().span(self.config.retry).times(self.backoffs.get(&call).copied().unwrap_or(1));
         ctx.set_timer(Timer::AskAgain(call).into(), wait);
     }
 
@@ -382,6 +391,7 @@ impl<S: Spec> Store<S> {
 
     fn end<N: Envelope<S>>(&mut self, call: Call, ctx: &mut Ctx<'_, N>) -> Option<Task<S>> {
         ctx.cancel_timer(Timer::AskAgain(call).into());
+        self.backoffs.remove(&call);
         self.tasks.remove(&call)
     }
 }

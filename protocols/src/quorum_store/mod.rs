@@ -102,6 +102,8 @@ pub struct Store<S: Spec> {
     /// `None` if the disk has lost promises: then the node takes no part.
     replica: Option<Replica<S::State>>,
     tasks: Map<Call, Task<S>>,
+    /// For the tasks that back off, the multiple of `retry` that they wait.
+    backoffs: Map<Call, u64>,
     repairs: BTreeMap<Key, Repairs>,
     /// Whether a replica has refused one of this node's calls since it booted.
     has_been_refused: bool,
@@ -207,6 +209,7 @@ impl<S: Spec> Store<S> {
             ring,
             replica,
             tasks: Map::new(),
+            backoffs: Map::new(),
             repairs: BTreeMap::new(),
             has_been_refused: false,
             next: Call(ctx.rng().next() >> 1), // Room for 2⁶³ calls until the next restart.
