@@ -261,3 +261,45 @@ fn a_wrong_parameter_blames_no_workload() {
     let output = text(&directory, &[], 2);
     assert!(output.contains("load-factor") && !output.contains("weights of"), "{output}");
 }
+
+#[test]
+fn a_slow_processor_from_the_start_does_not_count_the_first_election() {
+    let fault = "clients.rate = 100\nfault = [{ slow-processor = { node = 'all', event = '1us', at = '0s' } }]";
+    let [longest] = figures(&project("constant", &format!("{CALM}{fault}")), "", ["p100"]);
+    assert!(longest < 100e6, "{longest}");
+}
+
+#[test]
+fn faults_are_counted_in_the_figures() {
+    let fault = "fault = [{ crash = { node = 'leader', at = '1s', for = '500ms' } }]";
+    assert_eq!(figures(&project("counted", &format!("{CALM}{fault}")), "", ["faults", "faults-acted"]), [1.0; 2]);
+}
+
+#[test]
+fn a_bound_on_all_seeds_is_undecided_if_many_end_during_their_longest_wait() {
+    let fault = "clients.count = 1\nfault = [{ crash = { node = 'leader', at = '1s' } }]";
+    let args = ["--seeds=0..20", "--duration=1240ms", "--set=expect.bounds=failover <= 260ms"];
+    assert_contains(&text(&project("cut-seeds", &format!("{CALM}{fault}")), &args, 3), &["ended during that wait"]);
+}
+
+#[test]
+fn a_member_that_is_cut_off_has_not_caught_up() {
+    let faults = "fault = [{ crash = { node = 'n1', at = '500ms', for = '100ms' } }, \
+        { crash = { node = 'n1', at = '1s', for = '500ms' } }, { hold = { from = 'all', to = 'n1', at = '1s' } }]";
+    text(&project("cut-off", &format!("{CALM}{faults}")), &["--set=expect.bounds=catch-up <= 500ms"], 4);
+}
+
+const JOIN: &str = "protocol = 'ring'\nnodes = 4\nduration = '1s'\nring.members = 3\n";
+
+#[test]
+fn an_unfinished_change_meets_no_bound_on_what_it_moves() {
+    let fault = "fault = [{ reconfigure = { node = 'n1', members = 'all', at = '999ms' } }]";
+    text(&project("unfinished", &format!("{JOIN}{fault}")), &["--seed=1", "--set=expect.bounds=share-moved <= 5%"], 4);
+}
+
+#[test]
+fn the_end_of_a_run_waits_for_a_change_that_a_fault_has_held_up() {
+    let faults = "fault = [{ crash = { node = 'n4', at = '200ms' } }, \
+        { reconfigure = { node = 'n1', members = 'all', at = '500ms' } }]";
+    assert_contains(&text(&project("held-up", &format!("{JOIN}{faults}")), &["--seeds=0..5"], 0), &["5 passing runs"]);
+}

@@ -47,12 +47,18 @@ impl Part {
         } else if open == seeds {
             return Answer::Unmeasured(open_waits(bound, sample), LONGER_RUNS.to_owned());
         }
-        let Some(share) = bound.share.map(|share| Share(share.parts())) else {
-            return if misses > 0 { Answer::Missed } else { Answer::Met };
-        };
         let undecided = |reason, remedy| Answer::Undecided(UndecidedShare { reason, remedy });
-        // The slowest seeds are the likeliest to end during the wait, so none counts for either
-        // side.
+        // The slowest seeds are the likeliest to end during their longest wait, so none counts for
+        // either side. But any run may end in a short one.
+        let Some(share) = bound.share.map(|share| Share(share.parts())) else {
+            return match misses {
+                1.. => Answer::Missed,
+                0 if bound.figure.only_grows() && open > seeds / 10 => {
+                    undecided(open_waits(bound, sample), LONGER_RUNS.to_owned())
+                }
+                0 => Answer::Met,
+            };
+        };
         if share.is_missed(misses, seeds) {
             Answer::Missed
         } else if !share.is_met(misses, seeds) {

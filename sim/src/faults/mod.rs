@@ -81,7 +81,7 @@ pub static SCHEDULE: &[Param] = &[
         name: "every",
         shape: Shape::Delay,
         default: DefaultValue::Absent,
-        doc: "inject the fault repeatedly, waiting this long (sampled from the range or distribution) before each injection; with a distribution, it skips a target that it still affects",
+        doc: "inject the fault repeatedly, waiting this long (sampled from the range or distribution) before each injection; an exponential or lognormal one skips a target that it still affects, so an exponential mean is the mean time to a failure",
     },
     Param {
         name: "when",

@@ -6,6 +6,7 @@ use super::Core;
 use crate::base::id::{Endpoint, NodeId};
 use crate::base::time::{Instant, Span};
 use crate::facts::Role;
+use crate::plan::figure::Figure;
 use crate::plan::workload::NextRequest;
 use crate::result::availability::Waits;
 use crate::result::figures::{Figures, Measurement, staleness};
@@ -207,6 +208,11 @@ impl Core<'_> {
         for (name, count) in self.coverage.named() {
             figures.set(name.to_owned(), None, count);
         }
+        // The coverage gets these two only with the verdict.
+        let injected = self.injector.injected();
+        figures.set("faults", None, injected.len() as u64);
+        figures.set("faults-acted", None, injected.iter().filter(|fault| fault.acted > 0).count() as u64);
+        let has_caught_up = !figures.select(&Figure::read("catch-up")).is_empty();
         for ((node, member), machine) in
             NodeId::all(self.plan.nodes).map(Endpoint::Node).zip(members).zip(&self.machines)
         {
@@ -217,7 +223,11 @@ impl Core<'_> {
                 .for_each(|name| figures.add(name, Some(node), 0));
             // A node may never learn of its removal, after which it has nothing to catch up with.
             let is_member = member.is_invited || !machine.is_removed;
-            if let Some(wait) = if is_member { member.wait(end) } else { member.cancelled } {
+            // The catch-up of a member that runs, but is cut off, is still to come.
+            let follows = matches!(machine.observation.role, Role::Follower | Role::Candidate);
+            let is_cut_off = has_caught_up && machine.up && follows && !member.is_present;
+            let wait = member.wait(end).or(is_cut_off.then_some(Span::ZERO));
+            if let Some(wait) = if is_member { wait } else { member.cancelled } {
                 figures.raise("catch-up", node, Measurement { value: wait.as_nanos(), is_lower_bound: true });
             }
             figures.get("keys-stored", node).into_iter().for_each(|count| figures.raise("keys-stored", node, count));
@@ -230,6 +240,9 @@ impl Core<'_> {
             }
         }
         self.measure_shares(&mut figures);
+        if self.nodes.is_some() && self.has_open_change() {
+            ["share-moved", "keys-moved"].into_iter().for_each(|name| figures.mark_lower_bound(name));
+        }
         self.add_load(&load, &mut figures, end);
         Some(figures)
     }

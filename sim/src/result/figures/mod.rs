@@ -133,6 +133,10 @@ impl Figures {
         self.values.entry(name.into()).or_default().insert(of, value.into());
     }
 
+    pub(crate) fn mark_lower_bound(&mut self, name: &str) {
+        self.values.get_mut(name).into_iter().flat_map(BTreeMap::values_mut).for_each(|it| it.is_lower_bound = true);
+    }
+
     pub(crate) fn set_unsent(&mut self, name: &str, of: Option<Endpoint>, unsent: Unsent) {
         self.unsent.insert((name.to_owned(), of), unsent);
     }

@@ -161,7 +161,7 @@ impl Core<'_> {
                 healed.exempt.insert(Endpoint::Node(node));
             }
         }
-        if self.awaited_change(&healed).is_none() {
+        if self.awaited_change(&healed).is_none() && !self.may_begin_change(healed.at) {
             rule.release(Party::Change);
         }
         self.recovery.rule = Some(rule);
@@ -192,6 +192,18 @@ impl Core<'_> {
         let names = Vec::from_iter(self.healed.iter().flat_map(|healed| healed.exempt.iter().map(name)));
         self.coverage.evidence.has_exemption += u64::from(!names.is_empty());
         names.iter().for_each(|name| *self.coverage.evidence.exempt.of(name.clone()) += 1);
+    }
+
+    /// Returns whether the last requested membership change is incomplete.
+    pub(in crate::world) fn has_open_change(&mut self) -> bool {
+        self.reconfigured && self.requested_changes().last().is_some_and(|(_, is_complete)| !is_complete)
+    }
+
+    /// Returns whether a requested change may yet begin, because a fault has held it up. The request
+    /// may as well be lost, so it gets only the time of a start-up.
+    fn may_begin_change(&mut self, healed_at: Instant) -> bool {
+        let time = self.patience().times(STARTUP_TIMEOUTS).min(Span::nanos(self.recovery.bound.as_nanos() / 2));
+        self.hosted.is_none() && self.now < healed_at + time && self.has_open_change()
     }
 
     /// Returns the two configurations of a requested membership change that is in progress, if all
