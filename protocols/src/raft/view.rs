@@ -34,7 +34,11 @@ impl<S: Spec> Log for Raft<S> {
     }
 
     fn quorums(&self, _: Purpose, quorums: &mut Quorums) {
-        self.configuration().voter_sets().for_each(|voters| quorums.majority(voters.iter().copied()));
+        let configuration = self.configuration();
+        // The default is quicker: a majority of all nodes.
+        if configuration.number > 0 || self.config.members < self.nodes {
+            configuration.voter_sets().for_each(|voters| quorums.majority(voters.iter().copied()));
+        }
     }
 
     /// Only a truncation changes an entry.

@@ -52,6 +52,8 @@ pub(super) struct History {
     /// The log has the transactions after `base`, in order.
     base: Zxid,
     log: Vec<Rc<Txn>>,
+    /// The number of times that transactions were removed from the log.
+    pub(super) removals: u64,
     /// The state after all delivered transactions.
     pub(super) tree: Tree,
     /// The delivered transactions after `recent_after`. Snapshots do not shorten this.
@@ -158,6 +160,7 @@ impl History {
     fn restore(&mut self, tree: &Tree) {
         (self.base, self.recent_after, self.tree, self.partial) = (tree.zxid, tree.zxid, tree.clone(), None);
         self.log.clear();
+        self.removals += 1;
         self.recent.clear();
     }
 
@@ -176,6 +179,7 @@ impl History {
         }
         if let Some(last) = update.truncate {
             self.log.truncate(self.place_after(last));
+            self.removals += 1;
             ctx.write(Record::Truncated(last));
             ctx.reached(milestones::TRUNCATED);
         }
@@ -265,6 +269,7 @@ impl History {
 
     fn compact(&mut self, snapshot: Tree, ctx: &mut Ctx<'_>) {
         self.log.drain(..self.place_after(snapshot.zxid));
+        self.removals += 1;
         (self.base, self.unsaved, self.partial) = (snapshot.zxid, false, None);
         let mut records = vec![Record::Snapshot { tree: Rc::new(snapshot), ended: self.tree.zxid }];
         records.extend(self.log.iter().cloned().map(Record::Proposal));

@@ -29,6 +29,11 @@ impl Log for Zab {
         Some(self.tree()?.paths.iter().fold(0, |earlier, (path, txn)| digest(&(earlier, path, txn.zxid))))
     }
 
+    fn changes_since(&self, revision: u64) -> (u64, RangeInclusive<u64>) {
+        let removals = self.history().map_or(0, |history| history.removals);
+        (removals, 1..=if removals == revision { 0 } else { u64::MAX })
+    }
+
     fn cell(&self, index: u64) -> Option<Cell> {
         self.history()?.at(index).map(|txn| Cell::new(txn.zxid.epoch.into(), txn))
     }

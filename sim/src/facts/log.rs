@@ -179,6 +179,7 @@ impl Quorums {
         }
     }
 
+    #[inline]
     fn end_set(&mut self, quorum: usize) {
         self.sets.push(Set { end: self.voters.len(), quorum, is_sufficient: false });
     }
@@ -200,13 +201,18 @@ impl Quorums {
     }
 
     /// Returns whether there are sets, and the nodes that `agrees` selects are enough.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn are_met(&self, agrees: impl Fn(NodeId) -> bool) -> bool {
-        let (mut is_met, mut is_open) = (true, false);
-        for (voters, quorum, is_sufficient) in self.sets() {
-            is_met = is_met && voters.iter().filter(|voter| agrees(**voter)).take(quorum).count() == quorum;
-            is_open = !is_sufficient;
-            if is_sufficient && std::mem::replace(&mut is_met, true) {
+        let (mut start, mut is_met, mut is_open) = (0, true, false);
+        for set in &self.sets {
+            let (mut voters, mut missing) = (self.voters[start..set.end].iter(), set.quorum);
+            while missing > 0
+                && let Some(voter) = voters.next()
+            {
+                missing -= usize::from(agrees(*voter));
+            }
+            (start, is_met, is_open) = (set.end, is_met && missing == 0, !set.is_sufficient);
+            if set.is_sufficient && std::mem::replace(&mut is_met, true) {
                 return true;
             }
         }

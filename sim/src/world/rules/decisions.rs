@@ -1,13 +1,14 @@
 //! Follows the changes of a node's log, and checks that its decisions agree and have a quorum.
 
-use std::ops::RangeInclusive;
+use std::ops::Range;
 
 use super::entries::{NONE, UNKNOWN, Version, digest};
 use super::quorums::Demand;
-use super::{Rules, Step, position, violation};
+use super::{Glance, Rules, Step, position, violation};
 use crate::base::id::NodeId;
 use crate::check::invariant::{InvariantViolation, NodeEvent};
 use crate::check::rules::Rule;
+use crate::facts::Role;
 use crate::facts::log::Purpose;
 use crate::facts::view::Subject;
 use crate::result::remark::{Remark, RemarkClass};
@@ -37,59 +38,69 @@ impl Rules {
         Some(self.decisions.get(index as usize)?.first?.1)
     }
 
-    /// Reads the entries that a step has changed, and lists those that it has decided. `position`
-    /// is the write that stores them. Returns the commit index, as far as the log reaches.
+    /// Reads the entries that a step has `changed` or appended, and lists those of its decisions
+    /// that need a check. `position` is the write that stores them. Returns the commit index, as
+    /// far as the log reaches.
     #[inline(always)]
-    pub(super) fn take_entries(&mut self, step: &Step<'_>, position: u64) -> u64 {
-        let peer = &mut self.peers[step.node.index()];
-        let (first, last) = step.log.indexes().into_inner();
+    pub(super) fn take_entries(&mut self, step: &Step<'_>, position: u64, changed: &Range<u64>) -> u64 {
+        let (peer, Glance { first, last, .. }) = (&self.peers[step.node.index()], step.is);
         assert!(first > 0, "`Log::indexes` begins at 0, but indexes must count from 1");
-        let (was, is) = (&peer.observation, &step.observation);
-        let commit = if self.reports_late { is.applied } else { is.commit.min(last) }.max(first - 1);
-        let (revision, changed) = step.log.changes_since(if peer.is_new { 0 } else { peer.entries.revision });
-        let has_new_role = peer.is_new || is.role != was.role || is.epoch != was.epoch;
-        peer.entries.revision = revision;
-        if has_new_role || !changed.is_empty() || last != peer.entries.last || commit != was.commit {
-            let changed = if has_new_role { 1..=u64::MAX } else { changed };
-            self.take_changes(step, (first, last, commit), changed, position);
+        let commit = if self.reports_late { step.is.applied } else { step.is.commit.min(last) }.max(first - 1);
+        let (is_new, known) = (peer.is_new(), peer.entries.last);
+        let settled = if is_new { 0 } else { peer.observation.commit };
+        if commit < settled || (changed.contains(&settled) && settled >= first) {
+            self.check_settled(step, settled, commit);
+        }
+        if is_new {
+            let entries = &mut self.peers[step.node.index()].entries;
+            (1..=known.max(commit)).for_each(|index| entries.place(index).is_decided = false);
+        }
+        let open = (settled.min(commit) + 1).max(first);
+        if !changed.is_empty() {
+            self.read_entries(step, open.max(changed.start)..changed.end.min(known.min(last) + 1), position, commit);
+        }
+        if last != known {
+            self.read_entries(step, open.max(known.min(last) + 1)..known.max(last) + 1, position, commit);
+        }
+        if commit > settled {
+            self.take_commits(step, settled + 1..commit + 1, position);
         }
         commit
     }
 
     #[inline(never)]
-    fn take_changes(&mut self, step: &Step<'_>, bounds: (u64, u64, u64), changed: RangeInclusive<u64>, position: u64) {
-        let ((first, last, commit), peer) = (bounds, &self.peers[step.node.index()]);
-        let (is_new, settled) = (peer.is_new, if peer.is_new { 0 } else { peer.observation.commit });
-        if commit < settled || (settled >= first && changed.contains(&settled)) {
-            self.check_settled(step, settled, commit);
-        }
-        let entries = &mut self.peers[step.node.index()].entries;
-        let (open, known) = (settled.min(commit) + 1, std::mem::replace(&mut entries.last, last));
-        let version = |digest| Version { digest, since: self.steps, position };
-        if is_new {
-            (1..=known.max(commit)).for_each(|index| entries.place(index).is_decided = false);
-        }
-        let edited = open.max(first).max(*changed.start())..(*changed.end()).min(known).min(last) + 1;
-        let appended = open.max(first).max(known.min(last) + 1)..known.max(last) + 1;
-        for index in edited.chain(appended) {
-            let entry = if index <= last { step.log.entry(index) } else { None };
-            let shown = entry.as_ref().map_or(NONE, digest);
-            entries.store(index, version(if entry.is_some_and(|entry| entry.is_proposed) { NONE } else { shown }));
-            let place = entries.place(index);
+    fn read_entries(&mut self, step: &Step<'_>, indexes: Range<u64>, position: u64, commit: u64) {
+        let (entries, since) = (&mut self.peers[step.node.index()].entries, self.steps);
+        entries.last = step.is.last;
+        for index in indexes {
+            let entry = if index <= step.is.last { step.log.entry(index) } else { None };
+            let (shown, is_proposed, is_decided) =
+                entry.map_or((NONE, false, false), |entry| (digest(&entry), entry.is_proposed, entry.is_decided));
+            let place =
+                entries.store(index, Version { digest: if is_proposed { NONE } else { shown }, since, position });
             place.is_decided &= place.shown == shown;
             place.shown = shown;
-            if index > commit && !place.is_decided && entry.is_some_and(|entry| entry.is_decided) {
+            if is_decided && index > commit && !place.is_decided {
                 place.is_decided = true;
                 self.decided.push(index);
             }
         }
-        for index in open..commit + 1 {
-            if std::mem::replace(&mut entries.place(index).is_decided, true) && index >= first {
+    }
+
+    #[inline(always)]
+    fn take_commits(&mut self, step: &Step<'_>, indexes: Range<u64>, position: u64) {
+        let entries = &mut self.peers[step.node.index()].entries;
+        for index in indexes {
+            let (place, is_compacted) = (entries.place(index), index < step.is.first);
+            if std::mem::replace(&mut place.is_decided, true) && !is_compacted {
                 continue;
             }
-            match self.decisions.get(index as usize).and_then(|decision| decision.first) {
+            match self.decisions.get(index as usize).and_then(|decision| decision.first.as_ref()) {
                 // A snapshot stands for the decided entry, whatever the node had there.
-                Some((digest, _)) if index < first => entries.store(index, version(digest)),
+                Some(&(digest, _)) if is_compacted => {
+                    entries.store(index, Version { digest, since: self.steps, position });
+                }
+                Some((digest, _)) if *digest == place.shown && step.is.role != Role::Leader => {}
                 _ => self.decided.push(index),
             }
         }
@@ -146,9 +157,9 @@ impl Rules {
         let demand = |digest| Demand::Synced { epoch, index, digest };
         let (purpose, peer) = (Purpose::Commit(index), &self.peers[step.node.index()]);
         // A cluster may begin with entries, such as its first members.
-        let is_initial = peer.is_new && peer.life == 1;
+        let is_initial = peer.is_new() && peer.life == 1;
         let mut decided = shown;
-        if index < *step.log.indexes().start() {
+        if index < step.is.first {
             decided = self.compacted_decision(step, epoch, index, shown);
         } else if shown == NONE {
             return self.report_disagreement(step, index, shown, None);

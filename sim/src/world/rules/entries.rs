@@ -41,11 +41,16 @@ pub(super) struct Entries {
     /// By index: the entries that it no longer stores, each with the step that removed it.
     former: BTreeMap<u64, Vec<(Version, u64)>>,
     pub(super) last: u64,
-    pub(super) revision: u64,
+}
+
+#[cold]
+#[inline(never)]
+fn retire(former: &mut BTreeMap<u64, Vec<(Version, u64)>>, index: u64, old: Version, step: u64) {
+    former.entry(index).or_default().push((old, step));
 }
 
 impl Entries {
-    #[inline]
+    #[inline(always)]
     pub(super) fn place(&mut self, index: u64) -> &mut Place {
         if index as usize >= self.places.len() {
             self.grow(index);
@@ -54,21 +59,24 @@ impl Entries {
     }
 
     #[cold]
+    #[inline(never)]
     fn grow(&mut self, index: u64) {
         assert!(index < 1 << 28, "a log has the index {index}, but its indexes must count its entries from 1");
         self.places.resize((index as usize + 1).next_multiple_of(64), Place::default());
     }
 
     /// Records the entry that the node stores at an index, which may be the same as before.
-    #[inline]
-    pub(super) fn store(&mut self, index: u64, new: Version) {
-        let old = self.place(index).stored;
-        if old.digest != new.digest || old.position == NEVER {
-            self.places[index as usize].stored = new;
-            if old.digest != NONE {
-                self.former.entry(index).or_default().push((old, new.since));
+    #[inline(always)]
+    pub(super) fn store(&mut self, index: u64, new: Version) -> &mut Place {
+        self.place(index);
+        let place = &mut self.places[index as usize];
+        if place.stored.digest != new.digest || place.stored.position == NEVER {
+            if place.stored.digest != NONE {
+                retire(&mut self.former, index, place.stored, new.since);
             }
+            place.stored = new;
         }
+        place
     }
 
     /// Prepares for a boot, after which positions beyond `synced` may be those of other writes.
@@ -101,6 +109,7 @@ impl Entries {
     }
 
     #[cold]
+    #[inline(never)]
     fn had_formerly(&self, index: u64, digest: u64, (first, last): (u64, u64), synced: u64) -> bool {
         let copies = || self.versions(index).filter(|(version, _)| version.digest == digest && version.since <= last);
         copies().any(|(_, until)| until > first) && copies().any(|(version, _)| version.position <= synced)

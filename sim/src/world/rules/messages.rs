@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use super::Rules;
+use super::{Peer, Rules};
 use crate::base::id::NodeId;
 use crate::base::slab::Handle;
 use crate::check::invariant::Now;
@@ -22,22 +22,41 @@ pub(super) struct Mark {
 
 /// The state of a sender in the step that made a message.
 #[derive(Clone, Copy, Default)]
-struct Origin {
-    at: Mark,
-    when: Now,
-    epoch: u64,
-    epoch_position: u64,
-    /// The number of its synced writes as the message left, which may be later than the step.
-    synced: u64,
+pub(super) struct Origin {
+    pub(super) at: Mark,
+    pub(super) when: Now,
+    pub(super) epoch: u64,
+    /// The write that stores its epoch.
+    pub(super) epoch_position: u64,
+    /// The number of its writes that were synced, or found at its boot, as the message left. That
+    /// may be later than the step.
+    pub(super) synced: u64,
 }
 
-#[derive(Clone, Default)]
-pub(super) struct Stamp {
+#[derive(Clone, Copy, Default)]
+struct Stamp {
     origin: Origin,
     /// The last step of the receiver that the sender had heard of.
     echo: Mark,
-    /// `None` unless evidence is relayed.
-    past: Option<Rc<Past>>,
+}
+
+/// The messages in flight, by their handles.
+#[derive(Clone, Default)]
+pub(super) struct InFlight {
+    stamps: Vec<Stamp>,
+    /// Empty unless evidence is relayed.
+    pasts: Vec<Option<Rc<Past>>>,
+}
+
+#[inline(always)]
+fn slot<T: Default>(slots: &mut Vec<T>, index: usize) -> &mut T {
+    #[cold]
+    #[inline(never)]
+    fn grow<T: Default>(slots: &mut Vec<T>, index: usize) -> &mut T {
+        slots.resize_with(index + 1, T::default);
+        &mut slots[index]
+    }
+    if index < slots.len() { &mut slots[index] } else { grow(slots, index) }
 }
 
 /// The causal past of a step.
@@ -59,17 +78,35 @@ struct Relayed {
 #[derive(Clone, Default)]
 pub(super) struct Outbox {
     stamps: VecDeque<Stamp>,
+    /// Empty unless evidence is relayed.
+    pasts: VecDeque<Rc<Past>>,
     /// The number of those whose sync has returned.
     released: usize,
 }
 
 impl Outbox {
     /// A disk error drops the rest of the released effects.
-    #[inline]
+    #[inline(always)]
     pub(super) fn begin_step(&mut self) {
         if self.released > 0 {
-            self.stamps.drain(..std::mem::take(&mut self.released));
+            self.drop_released();
         }
+    }
+
+    /// The next released message waits for another sync.
+    #[cold]
+    #[inline(never)]
+    fn hold_again(&mut self) {
+        self.released -= 1;
+        self.stamps.rotate_left(1);
+        self.pasts.rotate_left(self.pasts.len().min(1));
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn drop_released(&mut self) {
+        self.pasts.drain(..self.released.min(self.pasts.len()));
+        self.stamps.drain(..std::mem::take(&mut self.released));
     }
 }
 
@@ -115,10 +152,7 @@ impl Links {
 
     #[inline(always)]
     fn hear(&mut self, sender: NodeId, origin: &Origin, echo: Mark, own_epoch: u64) {
-        if sender.index() >= self.links.len() {
-            self.links.resize_with(sender.index() + 1, Link::default);
-        }
-        let link = &mut self.links[sender.index()];
+        let link = slot(&mut self.links, sender.index());
         if origin.at.step > link.latest.step {
             link.latest = origin.at;
         }
@@ -128,11 +162,12 @@ impl Links {
         };
         if origin.at.step > heard.last {
             (heard.last, heard.when) = (origin.at.step, origin.when);
+        } else {
+            heard.first = heard.first.min(origin.at.step);
         }
         if echo.step > heard.echo.step {
             heard.echo = echo;
         }
-        heard.first = heard.first.min(origin.at.step);
         heard.synced = heard.synced.max(origin.synced);
         heard.is_epoch_synced |= origin.epoch_position <= origin.synced;
     }
@@ -180,40 +215,49 @@ impl Link {
 }
 
 impl Rules {
-    /// Returns the stamp of a node's next message.
+    /// A message leaves its sender.
     #[inline(always)]
-    fn next_stamp(&mut self, from: NodeId, to: NodeId) -> Stamp {
-        let nodes = self.peers.len();
-        let peer = &mut self.peers[from.index()];
+    pub(in crate::world) fn send(&mut self, core: &Core<'_>, from: NodeId, to: NodeId, msg: Handle) {
+        if self.relays {
+            self.send_past(from, msg);
+        }
+        let (peer, stamp) = (&mut self.peers[from.index()], slot(&mut self.in_flight.stamps, msg as usize));
+        peer.update_synced(&core.machines[from.index()]);
         if peer.outbox.released > 0 {
             peer.outbox.released -= 1;
-            return peer.outbox.stamps.pop_front().expect("each message that waits has a stamp");
+            *stamp = peer.outbox.stamps.pop_front().expect("each message that waits has a stamp");
+            stamp.origin.synced = peer.origin.synced;
+        } else {
+            *stamp = Stamp { origin: peer.origin, echo: peer.links.latest(to) };
         }
-        let epoch = if self.reports_late { 0 } else { peer.observation.epoch };
-        let origin = Origin { at: peer.at, when: peer.when, epoch, epoch_position: peer.epoch_position, synced: 0 };
-        Stamp { origin, echo: peer.links.latest(to), past: self.relays.then(|| past(&peer.links, nodes)) }
     }
 
-    /// A message leaves its sender.
+    #[cold]
     #[inline(never)]
-    pub(in crate::world) fn send(&mut self, core: &Core<'_>, from: NodeId, to: NodeId, msg: Handle) {
-        let mut stamp = self.next_stamp(from, to);
-        let peer = &mut self.peers[from.index()];
-        peer.update_synced(&core.machines[from.index()]);
-        stamp.origin.synced = peer.synced;
-        self.set_stamp(msg, stamp);
+    fn send_past(&mut self, from: NodeId, msg: Handle) {
+        let nodes = self.peers.len();
+        let Peer { outbox, links, .. } = &mut self.peers[from.index()];
+        *slot(&mut self.in_flight.pasts, msg as usize) =
+            if outbox.released > 0 { outbox.pasts.pop_front() } else { Some(past(links, nodes)) };
     }
 
     /// A message begins to wait for a sync.
-    #[inline(never)]
+    #[inline(always)]
     pub(in crate::world) fn hold(&mut self, from: NodeId, to: NodeId) {
-        let stamp = self.next_stamp(from, to);
-        self.peers[from.index()].outbox.stamps.push_back(stamp);
+        let nodes = self.peers.len();
+        let Peer { outbox, links, origin, .. } = &mut self.peers[from.index()];
+        if outbox.released > 0 {
+            return outbox.hold_again();
+        }
+        outbox.stamps.push_back(Stamp { origin: *origin, echo: links.latest(to) });
+        if self.relays {
+            outbox.pasts.push_back(past(links, nodes));
+        }
     }
 
     /// The sync of the oldest messages that wait has ended. Unless they are sent next, they are
     /// dropped.
-    #[inline]
+    #[inline(always)]
     pub(in crate::world) fn release(&mut self, node: NodeId, messages: usize) {
         let outbox = &mut self.peers[node.index()].outbox;
         outbox.begin_step();
@@ -222,34 +266,40 @@ impl Rules {
 
     #[cold]
     pub(in crate::world) fn duplicate(&mut self, msg: Handle, copy: Handle) {
-        self.set_stamp(copy, self.stamps[msg as usize].clone());
-    }
-
-    #[inline(always)]
-    fn set_stamp(&mut self, msg: Handle, stamp: Stamp) {
-        if msg as usize >= self.stamps.len() {
-            self.stamps.resize_with(msg as usize + 1, Stamp::default);
+        let InFlight { stamps, pasts } = &mut self.in_flight;
+        *slot(stamps, copy as usize) = stamps[msg as usize];
+        if self.relays {
+            *slot(pasts, copy as usize) = pasts[msg as usize].clone();
         }
-        self.stamps[msg as usize] = stamp;
     }
 
     /// Must precede the step that handles a message.
-    #[inline(never)]
+    #[inline(always)]
     pub(in crate::world) fn receive(&mut self, from: NodeId, to: NodeId, msg: Handle) {
         if from == to {
             return;
         }
-        let (Stamp { origin, echo, past }, peer) = (&self.stamps[msg as usize], &mut self.peers[to.index()]);
-        let epoch = peer.observation.epoch;
-        let Some(past) = past else { return peer.links.hear(from, origin, *echo, epoch) };
-        let own = Relayed { node: from, origin: *origin, seen: Rc::clone(&past.seen) };
+        if self.relays {
+            return self.receive_past(from, to, msg);
+        }
+        let (Stamp { origin, echo }, peer) = (&self.in_flight.stamps[msg as usize], &mut self.peers[to.index()]);
+        peer.links.hear(from, origin, *echo, peer.observation.epoch);
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn receive_past(&mut self, from: NodeId, to: NodeId, msg: Handle) {
+        let (InFlight { stamps, pasts }, peer) = (&self.in_flight, &mut self.peers[to.index()]);
+        let past = pasts[msg as usize].as_ref().expect("all nodes return the same value from `Log::relays`");
+        let own = Relayed { node: from, origin: stamps[msg as usize].origin, seen: Rc::clone(&past.seen) };
         for relayed in past.relayed.iter().chain([&own]).filter(|relayed| relayed.node != to) {
-            peer.links.hear_relayed(to, relayed, epoch);
+            peer.links.hear_relayed(to, relayed, peer.observation.epoch);
         }
     }
 }
 
 #[cold]
+#[inline(never)]
 fn past(links: &Links, nodes: usize) -> Rc<Past> {
     Rc::new(Past { seen: NodeId::all(nodes).map(|node| links.latest(node)).collect(), relayed: links.relayed.clone() })
 }

@@ -13,11 +13,13 @@ mod quorums;
 mod reads;
 mod states;
 
+use std::ops::Range;
+
 use super::Core;
 use super::machine::Machine;
 use crate::base::id::NodeId;
 use crate::base::time::{Instant, Span};
-use crate::check::invariant::{InvariantViolation, NodeEvent, Now};
+use crate::check::invariant::{InvariantViolation, NodeEvent};
 use crate::check::rules::Rule;
 use crate::facts::log::{Log, Purpose, Quorums};
 use crate::facts::view::Subject;
@@ -26,18 +28,34 @@ use crate::result::remark::Remark;
 use decisions::Decision;
 use entries::Entries;
 pub(super) use logged::LoggedValues;
-use messages::{Links, Mark, Outbox, Stamp};
+use messages::{InFlight, Links, Origin, Outbox};
 use reads::Reads;
 pub(super) use states::Restarted;
 use states::States;
 
-/// A node after one of its handlers.
+/// What the rules read of a node after each of its handlers.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Glance {
+    pub(super) role: Role,
+    pub(super) epoch: u64,
+    pub(super) commit: u64,
+    pub(super) applied: u64,
+    /// The indexes of its log.
+    pub(super) first: u64,
+    pub(super) last: u64,
+    /// See [`Log::changes_since`].
+    pub(super) revision: u64,
+    /// `None` unless the protocol has leases.
+    pub(super) lease_until: Option<Instant>,
+}
+
+/// A node after a handler that may have broken a rule.
 pub(super) struct Step<'a> {
     pub(super) node: NodeId,
     pub(super) log: &'a dyn Log,
-    pub(super) observation: Observation,
-    /// `None` unless the protocol has leases.
-    pub(super) lease_until: Option<Instant>,
+    pub(super) is: Glance,
+    /// The indexes whose entries it may have changed.
+    pub(super) changed: Range<u64>,
     pub(super) writes: bool,
     pub(super) compacts: bool,
     pub(super) rejects: bool,
@@ -62,11 +80,9 @@ pub(super) struct Rules {
     /// The voters of nodes that declare none.
     replicas: Vec<NodeId>,
     peers: Vec<Peer>,
-    /// By the handle of a message in flight.
-    stamps: Vec<Stamp>,
+    in_flight: InFlight,
     /// The number of steps of all nodes.
     steps: u64,
-    now: Now,
     /// By index.
     decisions: Vec<Decision>,
     /// The highest commit index of any node.
@@ -86,19 +102,13 @@ pub(super) struct Rules {
 struct Peer {
     /// Its commit index counts only the entries that it has.
     observation: Observation,
+    /// `None` until the first step of a process, and while it is faulty.
+    glance: Option<Glance>,
     /// The number of its boots.
     life: u32,
-    /// Whether its next step begins a process, or ends its time as a faulty node.
-    is_new: bool,
-    at: Mark,
-    when: Now,
-    /// The number of writes that were synced, or that it has found at its boot.
-    synced: u64,
-    /// The write that stores its epoch.
-    epoch_position: u64,
+    origin: Origin,
     /// The last epoch that it may lead without an election: its first, or one that it has led.
     mandate: u64,
-    lease_until: Option<Instant>,
     entries: Entries,
     links: Links,
     outbox: Outbox,
@@ -113,7 +123,20 @@ impl Peer {
     /// A sync that the disk has ignored counts.
     #[inline]
     fn update_synced(&mut self, machine: &Machine) {
-        self.synced = self.synced.max(machine.disk.acknowledged());
+        self.origin.synced = self.origin.synced.max(machine.disk.acknowledged());
+    }
+
+    /// Returns whether its next step begins a process, or ends its time as a faulty node.
+    #[inline]
+    fn is_new(&self) -> bool {
+        self.glance.is_none()
+    }
+
+    /// A clock that is set back must not undo the evidence of earlier steps.
+    #[inline(never)]
+    fn update_clock(&mut self, machine: &Machine, now: Instant) {
+        let clock = machine.clock.read(now).max(machine.clock.read_steady(now));
+        self.origin.at.clock = self.origin.at.clock.max(clock.as_nanos());
     }
 }
 
@@ -131,9 +154,8 @@ impl Rules {
                 lease_length: core.traits.lease_reads.map(|lease| lease.length),
                 replicas,
                 peers: vec![Peer::default(); core.machines.len()],
-                stamps: Vec::new(),
+                in_flight: InFlight::default(),
                 steps: 0,
-                now: Now::default(),
                 decisions: Vec::new(),
                 commit: 0,
                 reads: Reads::default(),
@@ -148,10 +170,10 @@ impl Rules {
     /// Must precede the first step of a process.
     pub(super) fn boot(&mut self, core: &Core<'_>, node: NodeId) {
         let peer = &mut self.peers[node.index()];
-        peer.entries.forget_unsynced(peer.synced);
-        peer.synced = core.machines[node.index()].disk.position().written;
-        (peer.life, peer.is_new, peer.has_disk_error) = (peer.life + 1, true, false);
-        (peer.outbox, peer.before, peer.at, peer.lease_until) = Default::default();
+        peer.entries.forget_unsynced(peer.origin.synced);
+        peer.origin.synced = core.machines[node.index()].disk.position().written;
+        (peer.life, peer.has_disk_error) = (peer.life + 1, false);
+        (peer.glance, peer.outbox, peer.before, peer.origin.at) = Default::default();
         // A disk can relay evidence too, as a stored commit index.
         if !self.relays {
             peer.links = Links::default();
@@ -166,63 +188,107 @@ impl Rules {
         self.lease_length.is_some()
     }
 
+    /// Returns the revision of a node's log at its last step.
+    #[inline(always)]
+    pub(super) fn revision(&self, node: NodeId) -> u64 {
+        self.peers[node.index()].glance.as_ref().map_or(0, |glance| glance.revision)
+    }
+
+    /// Counts a step. Returns whether it shows a change, or receives or answers a read. Most steps
+    /// do neither, and need no [check](Rules::check) unless they write.
+    #[inline(always)]
+    pub(super) fn begin_step(&mut self, core: &Core<'_>, node: NodeId, is: &Glance) -> bool {
+        self.steps += 1;
+        let peer = &mut self.peers[node.index()];
+        peer.outbox.begin_step();
+        (peer.origin.at.step, peer.origin.when) = (self.steps, core.present());
+        if self.lease_length.is_some() {
+            peer.update_clock(&core.machines[node.index()], core.now);
+        }
+        peer.glance.as_ref() != Some(is) || self.reads.concern_step()
+    }
+
     /// Checks a step. Returns whether [`Rules::compare_restart`] is due after its effects.
     #[inline(never)]
     pub(super) fn check(&mut self, core: &mut Core<'_>, step: &Step<'_>) -> bool {
-        let (node, machine) = (step.node, &core.machines[step.node.index()]);
-        (self.steps, self.now) = (self.steps + 1, core.present());
-        let peer = &mut self.peers[node.index()];
-        peer.outbox.begin_step();
+        let (peer, machine) = (&mut self.peers[step.node.index()], &core.machines[step.node.index()]);
         peer.update_synced(machine);
-        (peer.at.step, peer.when) = (self.steps, self.now);
-        if self.lease_length.is_some() {
-            // A clock that is set back must not undo the evidence of earlier steps.
-            let clock = machine.clock.read(core.now).max(machine.clock.read_steady(core.now));
-            peer.at.clock = peer.at.clock.max(clock.as_nanos());
+        let position = if step.writes { machine.disk.position().written + 1 } else { peer.origin.synced };
+        let (epoch, leads) = (step.is.epoch, step.is.role == Role::Leader);
+        if peer.glance.as_ref().is_none_or(|was| (was.role, was.epoch) != (step.is.role, epoch)) {
+            return self.check_new_role(core, step, position);
         }
-        let position = if step.writes { machine.disk.position().written + 1 } else { peer.synced };
-        let (was, is, is_new) = (peer.observation, step.observation, peer.is_new);
+        let commit = self.take_entries(step, position, &step.changed);
+        self.check_progress(core, step, (epoch, leads, commit), false)
+    }
+
+    /// Checks a step that begins a process, or changes a node's role or epoch.
+    #[cold]
+    #[inline(never)]
+    fn check_new_role(&mut self, core: &mut Core<'_>, step: &Step<'_>, position: u64) -> bool {
+        let peer = &mut self.peers[step.node.index()];
+        let (was, is, is_new) = (peer.observation, step.is, peer.is_new());
         if is_new {
-            peer.epoch_position = if is.epoch > was.epoch { position } else { peer.synced };
+            peer.origin.epoch_position = if is.epoch > was.epoch { position } else { peer.origin.synced };
             peer.mandate = if peer.life == 1 { is.epoch } else { peer.mandate };
             self.relays = step.log.relays();
         } else if is.epoch != was.epoch {
-            peer.epoch_position = position;
+            peer.origin.epoch_position = position;
             self.has_elections |= was.epoch > 0 || !self.reports_late;
         }
+        peer.origin.epoch = if self.reports_late { 0 } else { is.epoch };
         self.has_elections |= is.role == Role::Candidate;
         if is.role == Role::Faulty {
-            (peer.observation, peer.is_new) = (is, true);
+            (peer.observation.role, peer.observation.epoch, peer.glance) = (is.role, is.epoch, None);
             self.reads.end_step();
             return false;
         }
-        let has_led = was.role == Role::Leader && !is_new;
-        let is_elected = is.role == Role::Leader && (!has_led || is.epoch != was.epoch);
-        // A leader may step down in the step of its last commit.
-        let epoch = if has_led && !is_elected { was.epoch } else { is.epoch };
-        let commit = self.take_entries(step, position);
-        if is_elected {
+        let commit = self.take_entries(step, position, &(1..u64::MAX));
+        if is.role == Role::Leader {
             self.check_election(step);
         }
+        // A leader may step down in the step of its last commit.
+        let steps_down = was.role == Role::Leader && !is_new && is.role != Role::Leader;
+        self.check_progress(core, step, (if steps_down { was.epoch } else { is.epoch }, false, commit), true)
+    }
+
+    /// Checks what a node has decided, read, leased and applied in `epoch`. `leads` says whether it
+    /// has been the leader of that epoch before and after the step.
+    #[inline(always)]
+    fn check_progress(
+        &mut self,
+        core: &mut Core<'_>,
+        step: &Step<'_>,
+        (epoch, leads, commit): (u64, bool, u64),
+        has_new_role: bool,
+    ) -> bool {
+        let (peer, is) = (&self.peers[step.node.index()], &step.is);
+        let is_forced = (has_new_role && peer.is_new()) || step.compacts;
+        let has_new_lease = is.lease_until != peer.glance.as_ref().and_then(|was| was.lease_until);
+        let (has_applied, has_committed) = (is.applied != peer.observation.applied, commit != peer.observation.commit);
         if !self.decided.is_empty() {
-            self.check_decisions(core, step, epoch, is.role == Role::Leader && !is_elected);
+            self.check_decisions(core, step, epoch, leads);
         }
         if self.reads.concern_step() {
             self.check_reads(core, step, epoch);
         }
         self.commit = self.commit.max(commit);
-        if step.lease_until != self.peers[node.index()].lease_until {
+        if has_new_lease {
             self.check_lease(core, step, epoch);
         }
-        if is.applied != was.applied || is_new || step.compacts {
-            self.check_state(core, step, is_new || step.compacts);
+        if is_forced || (has_applied && self.is_state_due(is.applied)) {
+            self.check_state(core, step);
         }
-        let peer = &mut self.peers[node.index()];
-        (peer.observation, peer.is_new) = (Observation { commit, ..is }, false);
+        let peer = &mut self.peers[step.node.index()];
+        let seen = &mut peer.observation;
+        (seen.role, seen.epoch, seen.commit, seen.applied) = (is.role, is.epoch, commit, is.applied);
+        peer.glance = Some(*is);
         peer.writes += u64::from(step.writes);
         let is_restart_due = step.compacts || (step.writes && states::is_sampled(peer.writes));
         let is_restart_due = is_restart_due && !peer.has_disk_error && self.checks(Rule::Restart);
-        self.remember_quorums(step, step.writes || commit != was.commit || is.role != was.role);
+        if has_new_role || matches!(is.role, Role::Leader | Role::Candidate) {
+            self.remember_quorums(step, step.writes || has_committed || has_new_role);
+        }
         is_restart_due
     }
 
@@ -236,8 +302,9 @@ impl Rules {
         self.enabled[rule as usize]
     }
 
+    /// Returns the last step of a node.
     fn event_at(&self, node: NodeId) -> NodeEvent {
-        NodeEvent::of(node, self.now)
+        NodeEvent::of(node, self.peers[node.index()].origin.when)
     }
 
     /// Keeps a violation, unless its rule is disabled or the step has an earlier one.

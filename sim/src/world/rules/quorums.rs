@@ -41,13 +41,13 @@ pub(super) struct Before {
 
 impl Rules {
     /// Keeps the sets that a node's next step may need.
-    #[inline(always)]
+    #[inline(never)]
     pub(super) fn remember_quorums(&mut self, step: &Step<'_>, may_have_changed: bool) {
         let peer = &mut self.peers[step.node.index()];
         let before = &mut peer.before;
         if may_have_changed {
             before.has_current_reads = false;
-            let purpose = match step.observation.role {
+            let purpose = match step.is.role {
                 Role::Leader => Purpose::Commit(peer.observation.commit + 1),
                 Role::Candidate => Purpose::Elect,
                 _ => return before.sets.clear(),
@@ -55,7 +55,7 @@ impl Rules {
             Rules::query(&self.replicas, step.log, purpose, &mut before.sets);
         }
         if !before.has_current_reads
-            && step.observation.role == Role::Leader
+            && step.is.role == Role::Leader
             && (self.lease_length.is_some() || self.reads.are_waiting())
         {
             before.has_current_reads = true;
@@ -64,7 +64,7 @@ impl Rules {
     }
 
     /// Returns whether a quorum has met a demand. If not, `sets` has the node's present voters.
-    #[inline]
+    #[inline(always)]
     pub(super) fn has_quorum(&mut self, step: &Step<'_>, purpose: Purpose, demand: Demand) -> bool {
         let peer = &self.peers[step.node.index()];
         let before = match (purpose, peer.observation.role) {
@@ -72,9 +72,12 @@ impl Rules {
             (Purpose::Read, Role::Leader) if peer.before.has_current_reads => Some(&peer.before.reads),
             _ => None,
         };
-        if before.is_some_and(|sets| sets.are_met(|voter| self.meets(step.node, voter, demand))) {
-            return true;
-        }
+        before.is_some_and(|sets| sets.are_met(|voter| self.meets(step.node, voter, demand)))
+            || self.has_present_quorum(step, purpose, demand)
+    }
+
+    #[inline(never)]
+    fn has_present_quorum(&mut self, step: &Step<'_>, purpose: Purpose, demand: Demand) -> bool {
         Rules::query(&self.replicas, step.log, purpose, &mut self.sets);
         self.sets.are_met(|voter| self.meets(step.node, voter, demand))
     }
@@ -85,12 +88,12 @@ impl Rules {
         self.peers[node.index()].links.of(voter).iter().rfind(|heard| heard.epoch == epoch || self.reports_late)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn meets(&self, node: NodeId, voter: NodeId, demand: Demand) -> bool {
         let (own, Some(other)) = (&self.peers[node.index()], self.peers.get(voter.index())) else { return false };
         let had = |epoch, index, digest, needs_sync: bool| {
             let (steps, synced) = match self.heard_in(node, voter, epoch) {
-                _ if voter == node => ((self.steps - 1, self.steps), own.synced),
+                _ if voter == node => ((self.steps - 1, self.steps), own.origin.synced),
                 Some(heard) => ((heard.first, heard.last), heard.synced),
                 None => return false,
             };
@@ -98,7 +101,7 @@ impl Rules {
         };
         let up_to = |epoch| own.links.of(voter).iter().rev().filter(move |heard| heard.epoch <= epoch);
         match demand {
-            Demand::Vote { .. } if voter == node => own.epoch_position <= own.synced,
+            Demand::Vote { .. } if voter == node => own.origin.epoch_position <= own.origin.synced,
             Demand::Vote { epoch } => self.heard_in(node, voter, epoch).is_some_and(|heard| heard.is_epoch_synced),
             Demand::Synced { epoch, index, digest } => had(epoch, index, digest, true),
             Demand::Stored { epoch, index, digest } => had(epoch, index, digest, false),
@@ -111,7 +114,7 @@ impl Rules {
 
     #[cold]
     pub(super) fn check_election(&mut self, step: &Step<'_>) {
-        let (node, epoch) = (step.node, step.observation.epoch);
+        let (node, epoch) = (step.node, step.is.epoch);
         if epoch == std::mem::replace(&mut self.peers[node.index()].mandate, epoch) || self.reports_late {
             return;
         }
@@ -136,13 +139,12 @@ impl Rules {
     #[inline(never)]
     pub(super) fn check_lease(&mut self, core: &Core<'_>, step: &Step<'_>, epoch: u64) {
         let node = step.node;
-        self.peers[node.index()].lease_until = step.lease_until;
-        let (Some(until), Some(length)) = (step.lease_until, self.lease_length) else { return };
+        let (Some(until), Some(length)) = (step.is.lease_until, self.lease_length) else { return };
         let clock = &core.machines[node.index()].clock;
         let end = clock.comparable(until, core.now);
         let begin = end.as_nanos().saturating_sub(length.as_nanos());
         let demand = Demand::AfterTime { epoch, clock: begin };
-        if step.observation.role == Role::Leader
+        if step.is.role == Role::Leader
             && end > clock.read(core.now)
             && !self.has_quorum(step, Purpose::Read, demand)
         {

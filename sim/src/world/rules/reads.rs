@@ -102,7 +102,7 @@ impl Rules {
             self.reads.waiting -= usize::from(!read.is_answered);
             // Without `lease_reads`, every read may rely on a clock bound.
             let may_use_clock = core.traits.clock_bound.is_some() && self.lease_length.is_none();
-            if is_by_lease && step.lease_until.is_none() && !core.traits.is_built_in {
+            if is_by_lease && step.is.lease_until.is_none() && !core.traits.is_built_in {
                 let remedy = "return the end of the lease from `Node::lease_until`";
                 core.add_remark(Remark::new(RemarkClass::Gap, "no-lease-end", "invariant/lease-quorum", remedy));
             }
@@ -114,10 +114,10 @@ impl Rules {
     }
 
     fn check_read(&mut self, core: &Core<'_>, step: &Step<'_>, epoch: u64, (op, read): (OpId, Read), by_lease: bool) {
-        let (node, applied, was) = (step.node, step.observation.applied, self.peers[step.node.index()].observation);
+        let (node, applied, was) = (step.node, step.is.applied, self.peers[step.node.index()].observation);
         let demand = Demand::AfterStep { epoch, step: read.step };
         // A node that does not lead may pass on the response of one that does.
-        let is_proxy = step.observation.role != Role::Leader && was.role != Role::Leader && {
+        let is_proxy = step.is.role != Role::Leader && was.role != Role::Leader && {
             let asked = Demand::AfterStep { epoch: u64::MAX, step: read.step };
             NodeId::all(self.peers.len()).any(|other| other != node && self.meets(node, other, asked))
         };

@@ -50,12 +50,16 @@ pub(super) struct States {
 }
 
 impl Rules {
+    /// Returns whether the state at an applied index is one of the samples.
+    #[inline(always)]
+    pub(super) fn is_state_due(&self, applied: u64) -> bool {
+        applied >= self.states.next || self.decisions.get(applied as usize).is_some_and(|decision| decision.has_state)
+    }
+
     #[inline(never)]
-    pub(super) fn check_state(&mut self, core: &mut Core<'_>, step: &Step<'_>, is_forced: bool) {
-        let (node, applied) = (step.node, step.observation.applied);
-        let is_known = self.decisions.get(applied as usize).is_some_and(|decision| decision.has_state);
-        let is_needed = self.checks(Rule::SameState) || self.checks(Rule::Restart);
-        if applied == 0 || !is_needed || !(is_known || is_forced || applied >= self.states.next) {
+    pub(super) fn check_state(&mut self, core: &mut Core<'_>, step: &Step<'_>) {
+        let (node, applied) = (step.node, step.is.applied);
+        if applied == 0 || !(self.checks(Rule::SameState) || self.checks(Rule::Restart)) {
             return;
         }
         self.states.next = self.states.next.max(applied + 1 + applied / SPACING);

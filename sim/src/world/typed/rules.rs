@@ -4,12 +4,13 @@ use super::inspector::MAX_TIMERS;
 use super::{Typed, version};
 use crate::base::id::{NodeId, RequestId};
 use crate::base::time::Span;
+use crate::facts::Observation;
 use crate::machine::Stored;
 use crate::node::{Ctx, Effect, EffectOf, Node};
 use crate::spec::Spec;
 use crate::world::Core;
 use crate::world::nodes::Stop;
-use crate::world::rules::{Restarted, Rules, Step};
+use crate::world::rules::{Glance, Restarted, Rules, Step};
 
 /// Returns the rules, if the run checks any. The constant removes their code for other protocols.
 #[inline(always)]
@@ -75,9 +76,16 @@ impl<N: Node> Typed<'_, N> {
             }
         }
         let lease_until = if rules.has_leases() { state.lease_until() } else { None };
+        let (log, Observation { role, epoch, commit, applied, .. }) = (log(state), state.observe());
+        let ((first, last), (revision, changed)) =
+            (log.indexes().into_inner(), log.changes_since(rules.revision(node)));
+        let is = Glance { role, epoch, commit, applied, first, last, revision, lease_until };
+        if !rules.begin_step(core, node, &is) && !writes && changed.is_empty() {
+            return false;
+        }
+        let changed = *changed.start()..changed.end().saturating_add(1);
         let details = &|| state.details().into_iter().map(|(name, _)| name).collect();
-        let (log, observation) = (log(state), state.observe());
-        rules.check(core, &Step { node, log, observation, lease_until, writes, compacts, rejects, details })
+        rules.check(core, &Step { node, log, is, changed, writes, compacts, rejects, details })
     }
 
     /// Ends the run if a step has broken a rule. A violation of the protocol's own invariants comes
@@ -135,8 +143,8 @@ impl<N: Node> Typed<'_, N> {
     #[inline(always)]
     pub(super) fn release_stamps(&mut self, node: NodeId, effects: usize) {
         if let Some(rules) = active::<N>(&mut self.rules) {
-            let waiting = self.processes[node.index()].awaiting_sync.iter().take(effects);
-            rules.release(node, waiting.filter(|effect| matches!(effect, Effect::Send { .. })).count());
+            let waiting = &self.processes[node.index()].awaiting_sync;
+            rules.release(node, (0..effects).filter(|&place| matches!(waiting[place], Effect::Send { .. })).count());
         }
     }
 }
