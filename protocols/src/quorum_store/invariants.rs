@@ -129,6 +129,8 @@ impl<S: Spec> Invariants<Store<S>> for Register {
         let epoch = self.views.last_key_value().map_or(0, |(epoch, _)| *epoch);
         let Some(latest) = nodes.iter().flatten().find(|node| node.ring.view.epoch == epoch) else { return Ok(()) };
         let acknowledged = |outcome: &Outcome<S::Ret>| matches!(outcome, Outcome::Ok { .. });
+        let read_quorum = nodes.iter().flatten().map(|node| node.config.read_quorum).next();
+        let mut replicas = Map::new();
         for write in history.iter().filter(|write| acknowledged(&write.outcome) && !S::is_read(&write.op)) {
             let key = S::key(&write.op);
             let settled = self.settled.get(&(write.id.client, write.id.seq));
@@ -140,8 +142,13 @@ impl<S: Spec> Invariants<Store<S>> for Register {
                     kept != tag && kept.is_none_or(|kept| !self.retagged.contains(&(write.id, kept)))
                 })
             };
-            let lacking: Vec<NodeId> = latest.replicas(key).into_iter().filter(lacks).collect();
-            let read_quorum = nodes.iter().flatten().map(|node| node.config.read_quorum).next();
+            let replicas = replicas.get_or_insert_with(key, || latest.replicas(key));
+            // Once this many replicas have the write, the others are no read quorum.
+            let enough = (replicas.len() + 1).saturating_sub(read_quorum.unwrap_or(0));
+            if tag.is_some() && replicas.iter().take(enough).all(|node| !lacks(node)) {
+                continue;
+            }
+            let lacking: Vec<NodeId> = replicas.iter().copied().filter(lacks).collect();
             self.kept(write.id, tag, &lacking, read_quorum).or_else(|breach| {
                 self.selection.report(breach.about(write.id).against_any(settled.map(|&(.., by)| by), COMMITTED))
             })?;
@@ -173,14 +180,25 @@ impl Register {
         nodes: &[Option<&Store<S>>],
         history: &History<S>,
     ) -> Result<(), Box<InvariantViolation>> {
-        for write in history.iter().filter(|write| !S::is_read(&write.op)) {
-            let Some(&(key, tag, by)) = self.settled.get(&(write.id.client, write.id.seq)) else { continue };
-            for id in latest.replicas(key) {
+        let check = |key, tag| {
+            latest.replicas(key).into_iter().try_for_each(|id| {
                 let replica = nodes[id.index()].and_then(Store::replica);
                 let newest = replica.map(|replica| replica.newest(key).map(|newest| newest.version.tag));
                 Register::caught_up(id, key, newest, tag)
-                    .map_err(|breach| breach.about(write.id).against(by, COMMITTED))?;
-            }
+            })
+        };
+        let mut highest = Map::new();
+        for (_, &(key, tag, _)) in self.settled.iter() {
+            let known = highest.get_or_insert_with(key, || tag);
+            *known = tag.max(*known);
+        }
+        if highest.iter().all(|(&key, &tag)| check(key, tag).is_ok()) {
+            return Ok(());
+        }
+        // The report names the first write that a replica lacks.
+        for write in history.iter().filter(|write| !S::is_read(&write.op)) {
+            let Some(&(key, tag, by)) = self.settled.get(&(write.id.client, write.id.seq)) else { continue };
+            check(key, tag).map_err(|breach| breach.about(write.id).against(by, COMMITTED))?;
         }
         Ok(())
     }
