@@ -19,7 +19,8 @@
 //! - `expected`: the expected violation, with `violation`, `within-seeds` and `caught-at`
 //! - `seeds`: `first`, `asked`, `ran`
 //! - `simulated`: simulated time
-//! - `coverage`: all counters by name, and `faults-by-kind` with `struck` and `acted`
+//! - `coverage`: all counters by name, and `faults-by-kind` with `struck` and `acted` for each
+//!   planned kind, even if no run has injected it
 //! - `unmet`: coverage goals that were missed, with `name`, `wanted` and `got`
 //! - `violations`: see below
 //! - `inconclusive` and `assumption-exceeded`: `seeds`, `first`, `why`. The latter also has
@@ -157,7 +158,11 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
 /// The counters of a coverage, by name.
 pub(crate) fn numbers(coverage: &Coverage) -> Map<String, Value> {
     let numbers = coverage.named().into_iter().map(|(name, number)| (name.to_owned(), number.into()));
-    numbers.chain([("faults-by-kind".to_owned(), value!(coverage.kinds))]).collect()
+    let mut kinds = coverage.kinds.clone();
+    for planned in &coverage.never_struck {
+        kinds.entry(planned.kind.clone()).or_default();
+    }
+    numbers.chain([("faults-by-kind".to_owned(), value!(kinds))]).collect()
 }
 
 fn sought(sought: &Sought) -> Value {
