@@ -235,7 +235,7 @@ fn each_pattern_enables_its_rule_without_a_leader() {
 }
 
 #[test]
-fn entries_are_compared_whatever_their_length() {
+fn entries_are_compared_whatever_their_length_and_bytes() {
     let run = |entry: &str, code| {
         let project = Project(folder("consensus-lengths"));
         file(&project.0, "server.sh", &format!("echo \"applied 1: {entry}\"; exec sleep 9999"));
@@ -247,5 +247,7 @@ fn entries_are_compared_whatever_their_length() {
     assert_has(&run("$(printf %02000d 7)$1", 1), &["invariant/agreement", "logged `…000", "07n"]);
     run("$(printf %02000d 7)", 0);
     run("", 0);
-    assert_has(&run(r"$(printf 'v\377')", 0), &["not tested the bytes that the log pattern `applied` captured"]);
+    run(r"$(printf 'v\377') ", 0);
+    assert_has(&run(r"$([ $1 = n3 ] && printf 'v\376' || printf 'v\377')", 1), &["`v\u{fffd}fe`", "`v\u{fffd}ff`"]);
+    assert_has(&run("v$([ $1 = n3 ] && printf ' ')", 1), &["invariant/agreement", "n3 logged `v `"]);
 }

@@ -111,6 +111,9 @@ pub enum Output {
     Stdout(String),
     /// A line of standard error.
     Stderr(String),
+    /// Precedes a line of either stream that has lost trailing whitespace, or bytes that are not
+    /// UTF-8. It has that whitespace, and U+FFFD with two hexadecimal digits for each such byte.
+    Verbatim(String),
     /// The process that [`Machine::spawn`] started has ended.
     Exit(ExitStatus),
     /// A line of a job's standard output or standard error. Its background processes can write

@@ -38,8 +38,15 @@ impl Cluster {
 }
 
 impl Guest {
-    /// Handles a log line that has matched these patterns.
-    pub(super) fn note_consensus_state(&mut self, line: &str, matched: &[&str], io: &mut Io<'_>) {
+    /// Handles a log line that has matched these patterns. Entries and states are compared in its
+    /// `verbatim` form, if it has one.
+    pub(super) fn note_consensus_state(
+        &mut self,
+        line: &str,
+        verbatim: Option<&str>,
+        matched: &[&str],
+        io: &mut Io<'_>,
+    ) {
         let (program, patterns) = (&self.config.program, &self.config.software(self.me).patterns);
         if program.membership.is_some() && is_crash_report(line) {
             self.log.crash_report_at = Some(self.now);
@@ -59,22 +66,16 @@ impl Guest {
         };
         let (epoch, applied, state) = (capture(("leader", "epoch")), capture(APPLIED), capture(STATE));
         io.actions.extend(epoch.map(|epoch| Action::Program(ProgramEvent::Elected(self.me, epoch))));
+        let text = |group| verbatim.into_iter().chain([line]).find_map(|line| captured(line, patterns, group));
         let is_member = || program.is_consensus_member(self.me, self.config.nodes);
         if let Some(index) = applied.filter(|_| is_member() && program.logs_indexes()) {
-            let (previous, entry) = (self.log.note_applied(index), captured(line, patterns, ENTRY));
+            let (previous, entry) = (self.log.note_applied(index), text(ENTRY));
             io.actions.push(Action::Program(ProgramEvent::Applied(Box::new(AppliedLine { index, entry, previous }))));
         }
         if let Some(index) = state.filter(|_| is_member())
-            && let Some(hash) = captured(line, patterns, HASH)
+            && let Some(hash) = text(HASH)
         {
             io.actions.push(Action::Program(ProgramEvent::State(index, hash)));
-        }
-        for (name, group) in [ENTRY, HASH].into_iter().filter(|(name, _)| is_consensus && matched.contains(name)) {
-            if captured(line, patterns, (name, group)).is_some_and(|text| text.contains(char::REPLACEMENT_CHARACTER)) {
-                let reason = format!("the bytes that the log pattern `{name}` captured, but that are not UTF-8");
-                let remark = Remark::new(RemarkClass::Gap, "invalid-capture", &reason, "log them in hexadecimal");
-                io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
-            }
         }
         if is_consensus && self.me.index() < self.config.nodes && matched.contains(&"leader") && !is_member() {
             let group = program.group_of(self.me.index(), self.config.nodes).name;

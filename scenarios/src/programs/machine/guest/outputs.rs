@@ -35,7 +35,9 @@ impl Guest {
         observer::note_outputs(|| self.config.name(self.me), &outputs);
         inputs::note(&self.config, self.me, &outputs);
         self.note_local_servers();
+        let mut next_verbatim = None;
         for output in outputs {
+            let verbatim = next_verbatim.take();
             // Test commands report under their own names, and a dump has only data.
             if let Output::JobLine(job, line) = &output
                 && !self.tests.owns(*job)
@@ -48,7 +50,8 @@ impl Guest {
                 Output::Stdout(line) if speaks && self.setup_input.is_none() && !is_sdk_banner(&line) => {
                     lines.push(line)
                 }
-                Output::Stdout(line) | Output::Stderr(line) => self.add_to_log(&line, io),
+                Output::Stdout(line) | Output::Stderr(line) => self.add_to_log(&line, verbatim.as_deref(), io),
+                Output::Verbatim(line) => next_verbatim = Some(line),
                 Output::Exit(status) => {
                     self.on_exit(status, io).unwrap_or_else(|error| self.abort(&error.to_string(), io))
                 }
@@ -140,13 +143,13 @@ impl Guest {
         self.send(packet, io);
     }
 
-    fn add_to_log(&mut self, line: &str, io: &mut Io<'_>) {
+    fn add_to_log(&mut self, line: &str, verbatim: Option<&str>, io: &mut Io<'_>) {
         let elections = &self.cluster.elections;
         let next_epoch = || elections.replace(elections.get() + 1) + 1;
         let patterns = if self.setup_input.is_some() { &[][..] } else { &self.config.software(self.me).patterns };
         let matched = self.log.add(line, patterns, &next_epoch);
         self.note_log_line(line, io);
-        self.note_consensus_state(line, &matched, io);
+        self.note_consensus_state(line, verbatim, &matched, io);
         io.actions.push(Action::Log(printable(line)));
         io.actions.extend(matched.into_iter().map(|name| Action::Reached(Milestone { name, doc: "" })));
         let name = self.config.name(self.me);

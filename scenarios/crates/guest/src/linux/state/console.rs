@@ -44,7 +44,10 @@ impl Console {
             let bytes = reader.read(usize::MAX, false).unwrap_or_default().bytes;
             count += bytes.len() as u64;
             let emit = |line: &mut Vec<u8>, outputs: &mut Vec<Output>| {
-                outputs.push(output(String::from_utf8_lossy(line.trim_ascii_end()).into_owned()));
+                let text = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
+                let whole = line.strip_suffix(b"\r\n").or(line.strip_suffix(b"\n")).unwrap_or(line);
+                outputs.extend((text.as_bytes() != whole).then(|| Output::Verbatim(verbatim(whole))));
+                outputs.push(output(text));
                 line.clear();
             };
             for piece in bytes.split_inclusive(|&byte| byte == b'\n') {
@@ -69,6 +72,15 @@ impl Console {
     }
 }
 
+fn verbatim(line: &[u8]) -> String {
+    let mut text = String::new();
+    for chunk in line.utf8_chunks() {
+        text += chunk.valid();
+        text.extend(chunk.invalid().iter().map(|byte| format!("{}{byte:02x}", char::REPLACEMENT_CHARACTER)));
+    }
+    text
+}
+
 /// A job that still has a process.
 pub(in crate::linux) struct RunningJob {
     /// Its first process, until that ends.
@@ -84,9 +96,10 @@ impl RunningJob {
     pub(in crate::linux) fn drain(&mut self, job: Job, flush: bool, outputs: &mut Vec<Output>) -> u64 {
         let mut lines = Vec::new();
         let count = self.console.drain(flush, &mut lines);
-        outputs.extend(lines.into_iter().map(|output| match output {
-            Output::Stdout(line) | Output::Stderr(line) => Output::JobLine(job, line),
-            other => other,
+        outputs.extend(lines.into_iter().filter_map(|output| match output {
+            Output::Stdout(line) | Output::Stderr(line) => Some(Output::JobLine(job, line)),
+            Output::Verbatim(_) => None,
+            other => Some(other),
         }));
         count
     }
