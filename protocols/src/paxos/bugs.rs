@@ -268,8 +268,8 @@ impl Rules for LeaderReadWithoutLease {
 struct LeaseIgnoresClockBound;
 
 impl Rules for LeaseIgnoresClockBound {
-    fn may_read_by_lease(&self, lease: Lease, now: Instant) -> bool {
-        Paper.may_read_by_lease(Lease { bound: Ppm::new(0), ..lease }, now)
+    fn lease_end(&self, lease: Lease) -> Instant {
+        Paper.lease_end(Lease { bound: Ppm::new(0), ..lease })
     }
 }
 

@@ -193,7 +193,12 @@ pub trait Rules: Debug + Sync {
     /// If the lease is too long, or outlives such a call, another node leads already, and the read
     /// returns stale data.
     fn may_read_by_lease(&self, lease: Lease, now: Instant) -> bool {
-        !lease.resigned && now >= lease.begun && now.since(lease.begun) < lease.reliable()
+        !lease.resigned && now >= lease.begun && now < self.lease_end(lease)
+    }
+
+    /// The time until which a leader relies on its lease.
+    fn lease_end(&self, lease: Lease) -> Instant {
+        lease.begun + lease.reliable()
     }
 
     /// Live §5.2: a node that has promised to follow a leader for a while is freed from that only

@@ -267,8 +267,8 @@ impl Rules for SessionsNotInSnapshot {
 struct LeaseIgnoresClockBound;
 
 impl Rules for LeaseIgnoresClockBound {
-    fn may_read_by_lease(&self, lease: Lease, now: Instant) -> bool {
-        Paper.may_read_by_lease(Lease { bound: Ppm::ZERO, ..lease }, now)
+    fn lease_end(&self, lease: Lease) -> Instant {
+        Paper.lease_end(Lease { bound: Ppm::ZERO, ..lease })
     }
 }
 
@@ -276,8 +276,8 @@ impl Rules for LeaseIgnoresClockBound {
 struct LeaseFromReceipt;
 
 impl Rules for LeaseFromReceipt {
-    fn may_read_by_lease(&self, lease: Lease, now: Instant) -> bool {
-        Paper.may_read_by_lease(Lease { begun: lease.confirmed, ..lease }, now)
+    fn lease_end(&self, lease: Lease) -> Instant {
+        Paper.lease_end(Lease { begun: lease.confirmed, ..lease })
     }
 }
 

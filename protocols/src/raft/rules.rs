@@ -223,7 +223,12 @@ pub trait Rules: Debug + Sync {
     /// If the lease is too long, is counted from the arrival of the answers, or outlives such a
     /// call, another server leads already, and the read returns stale data.
     fn may_read_by_lease(&self, lease: Lease, now: Instant) -> bool {
-        !lease.resigned && now >= lease.begun && now.since(lease.begun) < lease.reliable()
+        !lease.resigned && now >= lease.begun && now < self.lease_end(lease)
+    }
+
+    /// The time until which a leader relies on its lease.
+    fn lease_end(&self, lease: Lease) -> Instant {
+        lease.begun + lease.reliable()
     }
 
     /// Thesis §3.10: a server that is told to stand for election does so if the call is of its own
