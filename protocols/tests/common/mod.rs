@@ -75,7 +75,9 @@ pub(crate) fn seeds_that_catch(bug: &str, protocol: &ProtocolType, plan: &Plan, 
     let catches = |seed: &u64| {
         assert_eq!(run(protocol, plan, args, None, *seed).verdict, Verdict::Pass, "correct, seed {seed}");
         let mut plan = plan.clone();
-        plan.expect.violation = Some(expected.to_owned());
+        let rules = protocol.rules.iter().map(|rule| rule.property()).filter(|rule| protocol.properties.contains(rule));
+        let rules = rules.map(|rule| format!("invariant/{}", rule.name));
+        plan.disable_properties(&Vec::from_iter(rules.filter(|name| name != expected)));
         let verdict = run(protocol, &plan, args, Some(bug), *seed).verdict;
         matches!(verdict, Verdict::Violation(violation) if violation.signature() == expected)
     };

@@ -30,6 +30,8 @@ pub(crate) struct CaseRecord {
     pub(crate) cause: Option<Cause>,
     /// Whether experiments have shown that the failure needs each of its faults.
     pub(crate) has_minimal_faults: bool,
+    /// Whether its run sets rules of consensus aside that its `[check]` need not name.
+    pub(crate) omits_disabled_rules: bool,
     /// The file of the original scenario, as given on the command line; `None` for cases older than
     /// this key.
     pub(crate) scenario: Option<String>,

@@ -20,7 +20,7 @@ use shaketable_sim::result::Run;
 use shaketable_sim::result::availability::Waits;
 use shaketable_sim::result::properties::split_property;
 
-use super::{Scenario, Strategy};
+use super::{Expected, Scenario, Strategy};
 use crate::programs::keys;
 use crate::runtime::Driver;
 
@@ -28,6 +28,7 @@ const DISABLED: &str = "disabled in [check]";
 const OTHER_FAULTS: &str = "it applies to the scenario's own faults, and this strategy generates others";
 /// A sweep removes this reason once it has confirmed the share.
 pub(crate) const NEEDS_SEEDS: &str = "too few seeds have measured it";
+const OTHER_VIOLATION: &str = "it could end the run before the expected violation; set `consensus = true` in [check]";
 const NO_HEAL: &str = "the run ends without a heal";
 const ONE_NODE: &str = "there is only one node";
 const NO_READS: &str = "it needs the workload `kv`, `register`, `counter` or `list`";
@@ -56,6 +57,32 @@ impl Scenario {
         bounds.filter(|bound| applies && !self.plan.disables(bound.signature())).cloned().collect()
     }
 
+    /// Returns the rules of consensus that are disabled by default, because they could end a run
+    /// before the violation that the file is about.
+    fn rules_before_its_violation(&self) -> Vec<String> {
+        let sought = match (&self.recorded, &self.expect.verdict) {
+            _ if self.plan.check.consensus.is_some() => return Vec::new(),
+            (Some(recorded), _) if !recorded.omits_disabled_rules => return Vec::new(),
+            (_, Expected::Violation { signature, .. }) => signature,
+            (Some(recorded), _) if recorded.has_violation() => &recorded.signature,
+            _ => return Vec::new(),
+        };
+        let rules = self.protocol.rules.iter().map(|rule| rule.property());
+        let rules = rules.chain(self.protocol.hosted.then_some(ELECTION_SAFETY));
+        // An invariant of the protocol's own may have the name of a rule, and must stay.
+        let rules = rules.filter(|rule| self.protocol.properties.contains(rule));
+        rules.map(|rule| format!("invariant/{}", rule.name)).filter(|name| !covers(sought, name)).collect()
+    }
+
+    /// Adds those rules to `disable`, so that `[check]` alone decides a run, and its cases state it.
+    pub(super) fn disable_rules_before_its_violation(&mut self) {
+        for name in self.rules_before_its_violation() {
+            if !self.plan.disables(&name) {
+                self.plan.disable_properties(&[name]);
+            }
+        }
+    }
+
     fn check_of_lost_writes(&self) -> Check {
         let has_reads = shaketable_histories::final_reads::WORKLOADS.contains(&self.workload.name);
         let skipped = self.plan.heal.is_none().then_some(NO_HEAL).or((!has_reads).then_some(NO_READS));
@@ -77,8 +104,7 @@ impl Scenario {
             let name = property.name;
             if let Some(rule) = protocol.rules.iter().find(|rule| rule.property() == *property) {
                 let has_subject = *rule != Rule::LeaseQuorum || protocol.has_leases(&self.config, plan);
-                let (name, skipped) = (format!("invariant/{name}"), plan.rule_obstacle(*rule).map(str::to_owned));
-                let check = Check { name, stage: Stage::Event, skipped };
+                let check = check(format!("invariant/{name}"), Stage::Event, !plan.enables_rule(*rule));
                 checks.extend((has_subject && plan.is_subject_to(*rule)).then_some(check));
                 continue;
             }
@@ -172,6 +198,10 @@ impl Scenario {
         }
         checks.push(check("panic".to_owned(), Stage::Event, false));
         set_aside(&mut checks, plan);
+        let earlier = self.rules_before_its_violation();
+        for check in checks.iter_mut().filter(|check| earlier.contains(&check.name)) {
+            check.skipped = Some(OTHER_VIOLATION.to_owned());
+        }
         checks
     }
 }

@@ -308,6 +308,7 @@ static RECORDED: &[Param] = &[
         "the version of the execution model, which says how to read the cause; 1 by default",
     ),
     optional("cause", Shape::Text, "the message of a crash or a failed test, or the service that did not recover"),
+    optional("stated-checks", Shape::Flag, "whether [check] names each rule of consensus that the run has set aside"),
     optional("minimal-faults", Shape::Flag, "whether experiments have shown that the failure needs each fault"),
     optional("recovery-bound", Shape::Span, "the recovery bound of a case of programs before it was shrunk"),
     optional(

@@ -16,6 +16,12 @@ pub(crate) fn needs_heal(case: &Raw) -> bool {
     has_signature(case, "liveness/service")
 }
 
+/// Returns whether the case with this `[recorded]` was saved without the rules of consensus, which
+/// could now end its run before its violation.
+pub(crate) fn predates_rules(recorded: &Raw) -> bool {
+    recorded.get("stated-checks").is_none_or(|stated| stated.kind != RawKind::Flag(true))
+}
+
 /// Gives the plan of a case the behaviour that it was saved with, for each key that it lacks.
 pub(crate) fn apply(case: &Raw, has_default_fault_model: bool, plan: &mut Plan) {
     let lacks = |section: &str, key: &str| case.get(section).and_then(|table| table.get(key)).is_none();

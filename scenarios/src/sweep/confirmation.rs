@@ -107,11 +107,7 @@ pub(crate) fn execute_case(
     tables: &Tables,
     start: Start,
 ) -> Result<Option<Observed>, Cancelled> {
-    let Ok(mut case) = load(&scenario.path, &draft(scenario, run), tables) else { return Ok(None) };
-    // The saved case expects its violation, which can set rules of consensus aside.
-    if let Verdict::Violation(violation) = &run.verdict {
-        case.plan.expect.violation = Some(violation.signature());
-    }
+    let Ok(case) = load(&scenario.path, &draft(scenario, run), tables) else { return Ok(None) };
     let (subject, seed) = (Subject::own(&case), run.seed);
     let (purpose, outputs) = match start {
         Start::Boot => (Purpose::Confirmation, Outputs::ALL),
@@ -141,6 +137,7 @@ fn draft(scenario: &Scenario, run: &Run<AnyService>) -> String {
         ("digest", Value::Text(format!("{:016x}", run.digest))),
         ("version", Value::Text(VERSION.to_owned())),
         ("signature", Value::Text(signature)),
+        ("stated-checks", Value::Flag(true)),
     ]);
     // The programs of a case are found from the scenario that it came from.
     if scenario.recorded.is_some() {

@@ -84,11 +84,6 @@ impl Rule {
         Property { name, doc }
     }
 
-    /// Returns whether it describes the damage, which a breach of another rule usually precedes.
-    pub fn is_consequence(self) -> bool {
-        matches!(self, Rule::Agreement | Rule::SameState)
-    }
-
     /// Returns the rule with this name.
     pub fn named(name: &str) -> Option<Rule> {
         Rule::ALL.into_iter().find(|rule| rule.property().name == name)

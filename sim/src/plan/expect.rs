@@ -10,8 +10,6 @@ use crate::param::{Args, Value};
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Expectations {
-    /// The signature of the violation that the scenario expects.
-    pub violation: Option<String>,
     /// The bounds of all keys in `BOUNDS`, in that order.
     pub bounds: Vec<Bound>,
     /// The events that every run must have in order.

@@ -3,8 +3,6 @@
 use super::Plan;
 use crate::check::rules::Rule;
 
-const OTHER_VIOLATION: &str = "it could end the run before the expected violation; set `consensus = true` in [check]";
-
 #[doc(hidden)]
 impl Plan {
     /// Returns whether the checks of a consensus group are switched off.
@@ -18,19 +16,13 @@ impl Plan {
         has_linearizable_reads || !matches!(rule, Rule::ReadQuorum | Rule::LeaseQuorum | Rule::FreshReads)
     }
 
-    /// Returns why the scenario sets a rule aside, if it does.
-    pub fn rule_obstacle(&self, rule: Rule) -> Option<&'static str> {
+    /// Returns whether `[check]` selects a rule.
+    pub fn enables_rule(&self, rule: Rule) -> bool {
         let name = rule.property().name;
-        let is_enabled = self.check.consensus.unwrap_or_else(|| self.check.enables(name));
-        if !is_enabled || self.disables(&format!("invariant/{name}")) {
-            return Some("disabled in [check]");
-        }
-        let expected = self.expect.violation.as_deref().filter(|_| self.check.consensus.is_none())?;
-        let expected = expected.strip_prefix("invariant/").and_then(Rule::named);
-        expected.is_none_or(|expected| expected != rule && expected.is_consequence()).then_some(OTHER_VIOLATION)
+        self.check.consensus.unwrap_or_else(|| self.check.enables(name)) && !self.disables(&format!("invariant/{name}"))
     }
 
     pub(crate) fn checks_rule(&self, rule: Rule) -> bool {
-        self.is_subject_to(rule) && self.rule_obstacle(rule).is_none()
+        self.is_subject_to(rule) && self.enables_rule(rule)
     }
 }

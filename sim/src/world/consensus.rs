@@ -173,8 +173,15 @@ impl Core<'_> {
 
     /// Tells the author of a protocol with elections which checks it has got, and which it lacks.
     pub(super) fn note_consensus_checks(&mut self) {
-        if self.leaders.is_empty() || self.hosted.is_some() || self.traits.is_built_in || self.traits.is_adapter {
+        if self.leaders.is_empty() || self.hosted.is_some() || self.traits.is_built_in {
             return;
+        }
+        if self.traits.is_adapter {
+            let reason = "invariant/election-quorum, lease-quorum and restart, because the host does not see a crate's \
+                          votes and leases, and cannot copy it";
+            let remedy =
+                "crash and isolate its nodes, so that `election-safety` and `no-retreat` find the consequences";
+            return Remark::new(RemarkClass::Gap, "hidden-state", reason, remedy).add_to(&mut self.coverage);
         }
         if self.plan.check.enables(ELECTION_SAFETY.name) {
             let reason = "invariant/election-safety, because the nodes report leaders and epochs";

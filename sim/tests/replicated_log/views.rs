@@ -73,7 +73,7 @@ fn each_check_detects_a_mistake_without_terms() {
         (Mistake::ReadsLocally, "invariant/read-quorum", " answers the read "),
     ] {
         let (config, mut plan) = (Config { mistake, ballots: false }, plan(3));
-        plan.expect.violation = Some(property.to_owned());
+        plan.check.consensus = Some(property == "invariant/read-quorum");
         let mut found = (0..1_000).filter_map(|seed| violation(run::<false>(&plan, config, seed)));
         assert!(found.any(|found| found.starts_with(property) && found.contains(story)), "{mistake:?}");
     }

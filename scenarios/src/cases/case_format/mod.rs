@@ -162,6 +162,9 @@ pub(crate) fn expect_and_recorded(case: &Scenario, expects: Expects, recorded: &
         ("version", Value::Text(version.clone())),
         ("signature", Value::Text(signature.clone())),
     ]);
+    if case.recorded.as_ref().is_none_or(|old| !old.omits_disabled_rules) {
+        args.set("stated-checks", Value::Flag(true));
+    }
     if let Some(scenario) = scenario {
         args.set("scenario", Value::Text(scenario.clone()));
     }
@@ -270,7 +273,6 @@ mod tests {
 
         assert_eq!(case.seeds, 17..18);
         assert_eq!(case.config, scenario.config);
-        scenario.plan.expect.violation = Some("invariant/election-safety".to_owned());
         let without_faults = |plan: &Plan| format!("{:?}", Plan { faults: Vec::new(), ..plan.clone() });
         assert_eq!(without_faults(&case.plan), without_faults(&scenario.plan));
         let faults =

@@ -37,8 +37,6 @@ pub(super) fn of(program: &Program, setting: &Setting<'_>) -> String {
     // The cache itself compares the properties that programs report.
     let disabled = plan.disabled_properties().iter().filter(|name| split_property(name).is_none());
     plan.check.disabled = Some(disabled.cloned().collect());
-    // The expected violation only sets rules of consensus aside.
-    plan.expect.violation = plan.expect.violation.filter(|_| program.checks_consensus());
     plan.clients.mix = sorted(&plan.clients.mix);
     if driver(program) != Driver::Clients {
         // It has no effect without clients, so a case does not state it.

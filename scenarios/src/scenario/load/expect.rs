@@ -50,9 +50,6 @@ impl Parser<'_> {
             (Value::Table(violation), Some(raw)) => self.violation(sections, protocol?, raw, violation, seeds?)?,
             _ => (Expected::Pass, seeds?.unwrap_or(0..SEEDS)),
         };
-        if let (Some(plan), Expected::Violation { signature, .. }) = (plan, &verdict) {
-            plan.expect.violation = Some(signature.clone());
-        }
         let every_fault_strikes = args.get("every-fault-strikes") != Some(&Value::Flag(false));
         // A saved case has one run, and an expected violation ends the sweep early.
         let requires_evidence = !sections.is_saved_case && matches!(verdict, Expected::Pass);
@@ -164,6 +161,7 @@ impl Parser<'_> {
             signature,
             cause: cause.as_deref().map(crate::stored::causes::read),
             has_minimal_faults: args.get("minimal-faults") == Some(&Value::Flag(true)),
+            omits_disabled_rules: crate::stored::case_defaults::predates_rules(raw),
             scenario,
             location,
             shrunk_from,

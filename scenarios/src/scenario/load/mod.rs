@@ -154,10 +154,7 @@ impl Parser<'_> {
         self.validate_with_protocol(protocol, &sections.config, &plan, (workload, script.as_deref()));
         self.outlast_timeouts(protocol, &sections, &mut plan);
         let (expect, seeds) = expected?;
-        // An accepted case keeps the checks of its failure, or a returned bug could break another.
-        let signature = recorded.as_ref().filter(|it| it.has_violation()).map(|it| it.signature.clone());
-        plan.expect.violation = plan.expect.violation.or(signature);
-        let scenario = Scenario {
+        let mut scenario = Scenario {
             path: path.to_owned(),
             text: text.to_owned(),
             source: None,
@@ -179,6 +176,7 @@ impl Parser<'_> {
             expect,
             recorded,
         };
+        scenario.disable_rules_before_its_violation();
         Some(scenario.with_claimed_linearizability())
     }
 

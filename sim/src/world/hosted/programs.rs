@@ -8,11 +8,9 @@ use crate::base::id::{Endpoint, NodeId};
 use crate::base::time::{Instant, Span};
 use crate::check::Verdict;
 use crate::check::invariant::InvariantViolation;
-use crate::check::leaders::ELECTION_SAFETY;
 use crate::faults::Action;
 use crate::faults::trigger::Passing;
 use crate::node::hosted::{Outages, ProgramEvent, RunEnd, Unfinished};
-use crate::plan::disabled::covers;
 use crate::result::CleanExit;
 use crate::world::{Core, Event};
 
@@ -45,7 +43,6 @@ impl Core<'_> {
             ProgramEvent::Wake(other) => self.wake_programs(other),
             ProgramEvent::Site(site) => self.on_site(node, site),
             ProgramEvent::Entered(function) => self.cover_report(node, function),
-            ProgramEvent::Elected(..) if self.expects_other_than_two_leaders() => {}
             ProgramEvent::Elected(leader, epoch) => {
                 self.check_election(leader, epoch, self.traits.consensus.one_leader)
             }
@@ -72,13 +69,6 @@ impl Core<'_> {
                 }
             }
         }
-    }
-
-    /// Like the rules of consensus, two leaders must not end a run before the violation that it
-    /// expects.
-    fn expects_other_than_two_leaders(&self) -> bool {
-        let is_other = |expected: &str| !covers(expected, &format!("invariant/{}", ELECTION_SAFETY.name));
-        self.plan.check.consensus.is_none() && self.plan.expect.violation.as_deref().is_some_and(is_other)
     }
 
     /// Tells the programs which faults are in force. Any running node passes that on to all.
