@@ -149,8 +149,6 @@ fn to_count_milestones_changes_nothing_else() {
     for seed in 0..40 {
         let (mut plan, args) = swarm(seed);
         (plan.clients.workload, plan.clients.mix) = ("kv", Args::defaults(kv.params));
-        // The rules recognize a read under a lease by its milestone.
-        plan.check.consensus = Some(false);
         let config = Config::from_args(&args).expect("the parameters fit together");
         let counted = world::run::<Raft<Any>>(&plan, &config, &*workload, Seed(seed), None);
         let setup = Setup { inner: config, tamper: &Modest };

@@ -226,10 +226,12 @@ pub mod log {
 
 /// The types in the handlers of a [`Node`].
 pub mod node {
-    pub use shaketable_sim::facts::{Cluster, Command, KeyShare, Milestone, NodeLoad, Observation, Role, VoterSet};
+    pub use shaketable_sim::facts::{
+        Cluster, Command, Fact, KeyShare, Milestone, NodeLoad, Observation, Role, VoterSet,
+    };
     pub use shaketable_sim::machine::Stored;
     pub use shaketable_sim::node::{
-        Ctx, DiskError, Effect, EffectOf, Encoding, LeaseReads, Message, NoMessage, Node, Op, Recovered, Ret,
+        Ctx, DiskError, Effect, EffectOf, Encoding, Message, NoMessage, Node, Op, Recovered, Ret,
     };
 }
 

@@ -14,6 +14,7 @@ mod readable;
 mod recipes;
 mod recorded;
 mod ring;
+mod rules;
 #[path = "../../sim/tests/scale.rs"]
 mod scale;
 mod short_hunts;

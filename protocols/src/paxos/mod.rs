@@ -74,7 +74,7 @@ use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::facts::log::Log;
 use shaketable_sim::facts::view::View;
 use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, Role as NodeRole, VoterSet};
-use shaketable_sim::node::{Ctx, LeaseReads, Node, Op, Recovered};
+use shaketable_sim::node::{Ctx, Node, Op, Recovered};
 use shaketable_sim::spec::Spec;
 
 mod acceptor;
@@ -297,9 +297,8 @@ impl<S: Spec> Node for Paxos<S> {
         }
     }
 
-    fn lease_reads(config: &Config) -> Option<LeaseReads> {
-        let length = config.election_timeout.0;
-        Self::clock_bound(config).map(|_| LeaseReads { milestone: milestones::READ_BY_LEASE, length })
+    fn lease_length(config: &Config) -> Option<Span> {
+        Self::clock_bound(config).map(|_| config.election_timeout.0)
     }
 
     /// A leader that hears no quorum resigns within an election timeout, and nodes wait longer
@@ -312,7 +311,7 @@ impl<S: Spec> Node for Paxos<S> {
     }
 
     fn lease_until(&self) -> Option<Instant> {
-        self.lease().map(|lease| lease.begun + lease.reliable())
+        self.lease().map(|lease| self.config.rules.lease_end(lease))
     }
 
     fn details(&self) -> Vec<(&'static str, String)> {

@@ -20,7 +20,7 @@ impl<S: Spec> Paxos<S> {
         let Role::Leader(leader) = &self.role else { return };
         let index = self.ledger.commit().max(leader.taken_over);
         if self.replica.applied() >= index && self.is_prepared(&leader.promises) && self.has_lease(ctx) {
-            ctx.reply(id, self.replica.read(&op));
+            ctx.reply_by_lease(id, self.replica.read(&op));
             return ctx.reached(milestones::READ_BY_LEASE);
         }
         let Role::Leader(leader) = &mut self.role else { return };

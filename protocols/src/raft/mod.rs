@@ -71,7 +71,7 @@
 use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::facts::{self, Cluster, Command, Milestone, Observation, Role as NodeRole, VoterSet};
-use shaketable_sim::node::{Ctx, Effect, LeaseReads, Node, Op, Recovered};
+use shaketable_sim::node::{Ctx, Effect, Node, Op, Recovered};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::sessions::Service;
 
@@ -330,9 +330,8 @@ impl<S: Spec> Node for Raft<S> {
         }
     }
 
-    fn lease_reads(config: &Config) -> Option<LeaseReads> {
-        let length = config.shortest_timeout();
-        Self::clock_bound(config).map(|_| LeaseReads { milestone: milestones::READ_BY_LEASE, length })
+    fn lease_length(config: &Config) -> Option<Span> {
+        Self::clock_bound(config).map(|_| config.shortest_timeout())
     }
 
     /// A leader that hears no quorum steps down within an election timeout, and a few elections may
@@ -349,7 +348,7 @@ impl<S: Spec> Node for Raft<S> {
     }
 
     fn lease_until(&self) -> Option<Instant> {
-        self.lease().map(|lease| lease.begun + lease.reliable())
+        self.lease().map(|lease| self.config.rules.lease_end(lease))
     }
 
     fn details(&self) -> Vec<(&'static str, String)> {

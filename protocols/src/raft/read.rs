@@ -19,7 +19,7 @@ impl<S: Spec> Raft<S> {
         let Role::Leader(leader) = &self.role else { return };
         let index = rules.read_index(self.commit, leader.first);
         if self.leases() && self.machine.applied() >= index && self.has_lease(ctx) {
-            ctx.reply(id, self.machine.read(&op));
+            ctx.reply_by_lease(id, self.machine.read(&op));
             return ctx.reached(milestones::READ_BY_LEASE);
         }
         let Role::Leader(leader) = &mut self.role else { return };

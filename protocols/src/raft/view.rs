@@ -25,6 +25,7 @@ impl<S: Spec> Log for Raft<S> {
         self.log.start().index.get() + 1..=self.log.last_index().get()
     }
 
+    #[inline]
     fn entry(&self, index: u64) -> Option<Entry<'_>> {
         self.log.get(LogIndex::new(index)).map(|entry| Entry::new(entry.term.get(), entry))
     }

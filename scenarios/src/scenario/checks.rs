@@ -151,8 +151,9 @@ impl Scenario {
             }
             checks.push(check);
         }
-        if plan.checks_leases() {
-            let skipped = (!protocol.has_leases(&self.config, plan)).then(|| NO_LEASES.to_owned());
+        if plan.check.leases == Some(true) {
+            let skipped = (!protocol.has_leases(&self.config, plan)).then_some(NO_LEASES);
+            let skipped = skipped.or((!plan.checks_leases()).then_some(DISABLED)).map(str::to_owned);
             checks.push(Check { name: "lease".to_owned(), stage: Stage::Event, skipped });
         }
         // With clients, `liveness` includes these.

@@ -23,7 +23,7 @@ pub enum Rule {
     Agreement,
     /// Equal indexes have equal states.
     SameState,
-    /// A read reflects all earlier commits.
+    /// A read reflects the acknowledged writes of its key.
     FreshReads,
 }
 
@@ -77,8 +77,8 @@ impl Rule {
             }
             Rule::FreshReads => (
                 "fresh-reads",
-                "a node that answers a linearizable read has applied all entries that were committed when it arrived \
-                 (Ongaro's thesis §6.4)",
+                "a node that answers a linearizable read has applied the writes of its key that were acknowledged \
+                 before it arrived (Ongaro's thesis §6.4)",
             ),
         };
         Property { name, doc }

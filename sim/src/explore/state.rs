@@ -290,7 +290,7 @@ where
                 Effect::Compact(records) => server.volatile.push(Write::Replace(records)),
                 Effect::Sync { held: following } if !server.volatile.is_empty() => held = following,
                 Effect::Sync { .. } | Effect::Reply { .. } | Effect::Reject { .. } => {}
-                Effect::Note(_) | Effect::Reached(_) => {}
+                Effect::Note(_) | Effect::Reached(_) | Effect::Declare(_) => {}
                 Effect::Halt(_) => {
                     server.node = None;
                     return;

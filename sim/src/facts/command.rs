@@ -1,4 +1,4 @@
-//! The commands of operators, and the signals with which nodes report their fate.
+//! The commands of operators.
 
 use serde::{Deserialize, Serialize};
 
@@ -28,12 +28,3 @@ impl Command {
         }
     }
 }
-
-/// The name of the milestone that carries the remedy of `Ctx::ignore_command`.
-pub(crate) const IGNORED_COMMAND: &str = "ignored command";
-
-/// The name of the milestone that carries the remedy of `Ctx::abort_reconfiguration`.
-pub(crate) const ABORTED_CHANGE: &str = "the abort of a membership change";
-
-/// The name of the milestone with which the leader of a consensus crate reports new members.
-pub(crate) const CHANGED_MEMBERS: &str = "the end of a membership change";

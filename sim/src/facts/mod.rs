@@ -3,6 +3,7 @@
 
 mod command;
 mod consensus;
+mod fact;
 mod load;
 pub mod log;
 mod members;
@@ -12,8 +13,8 @@ mod share;
 pub mod view;
 
 pub use command::Command;
-pub(crate) use command::{ABORTED_CHANGE, CHANGED_MEMBERS, IGNORED_COMMAND};
 pub use consensus::{ConsensusChecks, Enforcement};
+pub use fact::Fact;
 pub use load::NodeLoad;
 pub use members::{Cluster, VoterSet};
 pub use milestone::{CrashPoint, Milestone};

@@ -331,15 +331,16 @@ pub trait Node: Sized + Clone + 'static {
     ///
     /// If clocks have broken the bound, a wrong response that relied on them proves nothing: the
     /// verdict is that an [assumption was exceeded](crate::check::Verdict::AssumptionExceeded).
-    /// Which responses those are, [`Node::lease_reads`] says.
+    /// [`Node::lease_length`] says which responses those are.
     fn clock_bound(config: &Self::Config) -> Option<Ppm> {
         let _ = config;
         None
     }
 
-    /// Returns how this protocol answers reads by a lease. By default that is not known: if there
-    /// is a [clock bound](Node::clock_bound), every read may rely on it.
-    fn lease_reads(config: &Self::Config) -> Option<LeaseReads> {
+    /// Returns how long a lease lasts at most, on the clock of its holder, if this protocol answers
+    /// reads with [`Ctx::reply_by_lease`]. Otherwise, if there is a
+    /// [clock bound](Node::clock_bound), every read may rely on it.
+    fn lease_length(config: &Self::Config) -> Option<Span> {
         let _ = config;
         None
     }
@@ -422,12 +423,3 @@ pub type Op<N> = <<N as Node>::Service as Spec>::Op;
 
 /// The results of a node's service.
 pub type Ret<N> = <<N as Node>::Service as Spec>::Ret;
-
-/// How a protocol answers reads by a lease.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LeaseReads {
-    /// The milestone that a node reaches right after it has sent such a response.
-    pub milestone: Milestone,
-    /// How long a lease lasts at most, on the clock of its holder.
-    pub length: Span,
-}

@@ -16,7 +16,7 @@ pub(crate) fn fingerprint<N: Node>(effect: &EffectOf<N>) -> Fingerprint {
         Effect::Write(record) => (Class::Write, digest_of(record)),
         Effect::Compact(records) => (Class::Write, !digest_of(records)),
         Effect::Sync { .. } => (Class::Sync, 0),
-        Effect::Note(_) => (Class::Remark, 0),
+        Effect::Note(_) | Effect::Declare(_) => (Class::Remark, 0),
         Effect::Reached(milestone) => (Class::Remark, digest_of(&milestone.name)),
         Effect::Halt(why) => (Class::Remark, !digest_of(why)),
     }
@@ -34,7 +34,7 @@ pub(crate) fn name<N: Node>(effect: &EffectOf<N>) -> Option<String> {
         Effect::Write(_) => "write".to_owned(),
         Effect::Compact(_) => "compact".to_owned(),
         Effect::Sync { .. } => "sync".to_owned(),
-        Effect::Note(_) => return None,
+        Effect::Note(_) | Effect::Declare(_) => return None,
         Effect::Reached(milestone) => format!("reached {}", milestone.name),
         Effect::Halt(_) => "halt".to_owned(),
     })

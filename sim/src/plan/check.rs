@@ -261,7 +261,7 @@ impl Plan {
 
     /// Returns whether the run checks that leases do not overlap.
     pub fn checks_leases(&self) -> bool {
-        self.check.leases == Some(true)
+        self.check.leases == Some(true) && !self.denies_consensus()
     }
 
     /// Returns whether a violation stands even if the run exceeds the protocol's assumptions.

@@ -6,7 +6,7 @@ use super::{Core, Event};
 use crate::base::id::NodeId;
 use crate::base::sort::CompactSort;
 use crate::base::time::Instant;
-use crate::facts::{ABORTED_CHANGE, CHANGED_MEMBERS, Cluster, Command, IGNORED_COMMAND, Milestone, Role};
+use crate::facts::{Cluster, Command, Fact, Role};
 use crate::result::remark::{Remark, RemarkClass, RemarkEffect};
 use crate::result::{DroppedCommand, NeverStruck, Obstacle};
 
@@ -106,18 +106,23 @@ impl Core<'_> {
         self.note_dropped_command(index, node, false, remedy);
     }
 
-    /// Handles a milestone that reports the fate of a command, after its handler has returned.
-    #[cold]
-    pub(super) fn on_command_signal(&mut self, node: NodeId, Milestone { name, doc: remedy }: Milestone) {
-        match name {
-            ABORTED_CHANGE => self.abort_reconfiguration(node, remedy),
-            CHANGED_MEMBERS => self.count_reconfiguration(),
-            IGNORED_COMMAND => {
+    /// Handles a fact that a node has declared, after its handler has returned.
+    #[inline(never)]
+    pub(super) fn on_fact(&mut self, node: NodeId, fact: Fact) {
+        match fact {
+            Fact::LeaseRead(op) if op.client.index() < self.clients.len() => self.note_lease_read(node, op),
+            // A layer of the node has made the operation up.
+            Fact::LeaseRead(_) => {}
+            Fact::AbortedChange { remedy } => self.abort_reconfiguration(node, remedy),
+            Fact::ChangedMembers => {
+                self.note_effect(|| "completed a membership change".to_owned());
+                self.count_reconfiguration();
+            }
+            Fact::IgnoredCommand { remedy } => {
                 if let Some(index) = self.machines[node.index()].last_command.take() {
                     self.ignore_command(index, Some(node), remedy);
                 }
             }
-            _ => panic!("a node reaches milestones that its protocol declares"),
         }
     }
 

@@ -7,8 +7,10 @@ use crate::base::id::NodeId;
 use crate::base::time::{Instant, Ppm, Span};
 use crate::check::invariant::NodeEvent;
 use crate::check::leaders::ELECTION_SAFETY;
+use crate::check::rules::Rule;
 use crate::facts::{Enforcement, Role};
 use crate::plan::guarantee::LEADER_STABILITY;
+use crate::result::Coverage;
 use crate::result::remark::{Remark, RemarkClass};
 
 const COARSE_EPOCHS: &str = "the log has higher terms than `Replica::observe` reports; report those terms as epochs";
@@ -171,9 +173,53 @@ impl Core<'_> {
         }
     }
 
+    /// Names the rules that could not have failed, because the nodes with a log omit a fact.
+    fn note_missing_declarations(&mut self) {
+        let Coverage { leader_changes, elections, restarts, epochs, .. } = self.coverage;
+        let mut operations = (0..self.operations.len()).map(|index| self.operations.get(index));
+        let has_written = operations.any(|operation| operation.returned && !operation.is_read);
+        let has_applied = self.machines.iter().any(|machine| !machine.up || machine.observation.applied > 0);
+        let missing: [(bool, &[Rule], &str); 4] = [
+            (
+                has_written && leader_changes == 0,
+                &[Rule::ElectionQuorum, Rule::LeaseQuorum],
+                "return each node's `role` from `Node::observe`",
+            ),
+            (
+                epochs == 0 && leader_changes > 0 && (elections > 0 || leader_changes > restarts + 1),
+                &[Rule::ElectionQuorum],
+                "return the term or ballot as `epoch` from `Node::observe`",
+            ),
+            (
+                has_written && !has_applied,
+                &[Rule::SameState, Rule::FreshReads],
+                "return `applied` and `commit` from `Node::observe`",
+            ),
+            (
+                self.traits.clock_bound.is_some() && self.traits.lease_length.is_none(),
+                &[Rule::ReadQuorum, Rule::LeaseQuorum, Rule::FreshReads],
+                "implement `Node::lease_length`, and respond with `Ctx::reply_by_lease` under a lease",
+            ),
+        ];
+        for (_, rules, remedy) in missing.into_iter().filter(|(is_missing, ..)| *is_missing) {
+            let checked = rules.iter().filter(|rule| self.plan.checks_rule(**rule));
+            let names = Vec::from_iter(checked.map(|rule| format!("invariant/{}", rule.property().name)));
+            names.iter().for_each(|name| self.findings.leave_open(name, remedy));
+            if !names.is_empty() {
+                Remark::new(RemarkClass::Gap, "undeclared", &names.join(", "), remedy).add_to(&mut self.coverage);
+            }
+        }
+    }
+
     /// Tells the author of a protocol with elections which checks it has got, and which it lacks.
     pub(super) fn note_consensus_checks(&mut self) {
-        if self.leaders.is_empty() || self.hosted.is_some() || self.traits.is_built_in {
+        if self.hosted.is_some() || self.traits.is_built_in || self.plan.denies_consensus() {
+            return;
+        }
+        if self.traits.declares_log && !self.traits.is_adapter {
+            self.note_missing_declarations();
+        }
+        if self.leaders.is_empty() {
             return;
         }
         if self.traits.is_adapter {

@@ -6,12 +6,16 @@
 use super::Core;
 use super::nodes::Nodes;
 use crate::base::id::{NodeId, OpId, RequestId};
-use crate::facts::Role;
+use crate::facts::{ConsensusChecks, Role};
 
 impl Core<'_> {
     /// Checks the rivals of a leader that has just committed.
     #[inline(never)]
     pub(super) fn check_leases(&mut self, nodes: &dyn Nodes, leader: NodeId) {
+        // The nodes may belong to several groups.
+        if !self.traits.is_built_in && self.traits.consensus == ConsensusChecks::NONE {
+            return;
+        }
         let new = self.machines[leader.index()].observation;
         for node in NodeId::all(self.plan.nodes) {
             let machine = &self.machines[node.index()];

@@ -18,7 +18,7 @@ use crate::machine::disk::RecordId;
 use crate::machine::network::Name;
 use crate::machine::timers::Slot;
 use crate::node::hosted::{Hosting, Storage};
-use crate::node::{DiskError, Excess, LeaseReads, Recovered};
+use crate::node::{DiskError, Excess, Recovered};
 
 pub(crate) type CheckResult = Result<(), Box<InvariantViolation>>;
 
@@ -73,13 +73,13 @@ pub(super) struct Traits {
     pub(super) epoch_name: &'static str,
     pub(super) milestones: &'static [Milestone],
     pub(super) clock_bound: Option<Ppm>,
-    pub(super) lease_reads: Option<LeaseReads>,
+    pub(super) lease_length: Option<Span>,
 }
 
 impl Traits {
     /// Returns whether a copy of a node can show that it holds a lease on the log that it reports.
     pub(super) fn has_leases(&self) -> bool {
-        self.lease_reads.is_some() && self.copyable && !self.several_logs
+        self.lease_length.is_some() && self.copyable && !self.several_logs
     }
 }
 

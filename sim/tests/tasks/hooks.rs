@@ -9,7 +9,7 @@ use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::facts::{Milestone, VoterSet};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::node::{Ctx, LeaseReads, NoInvariants, NoMessage, Node, Recovered};
+use shaketable_sim::node::{Ctx, NoInvariants, NoMessage, Node, Recovered};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::result::Run;
 use shaketable_sim::spec::register::Register;
@@ -87,8 +87,8 @@ impl<const HANDLES: bool> AsyncNode for Writer<HANDLES> {
         state.version > 1
     }
 
-    fn lease_reads(version: &u64) -> Option<LeaseReads> {
-        Some(LeaseReads { milestone: SYNCED, length: Span::secs(*version) })
+    fn lease_length(version: &u64) -> Option<Span> {
+        Some(Span::secs(*version))
     }
 
     fn lease_until(state: &State) -> Option<Instant> {
@@ -158,7 +158,7 @@ fn the_simulator_gets_the_answers_of_the_other_hooks() {
     assert_eq!(Wrapped::named(&1, "v2", &[Some(&old), None, Some(&new)]), [NodeId::at(2)]);
     assert_eq!((old.is_restored(), new.is_restored()), (false, true));
     assert_eq!(new.lease_until(), Some(Instant::ZERO + Span::secs(2)));
-    assert_eq!(Wrapped::lease_reads(&3), Some(LeaseReads { milestone: SYNCED, length: Span::secs(3) }));
+    assert_eq!(Wrapped::lease_length(&3), Some(Span::secs(3)));
     assert_eq!((Wrapped::file(&1), Wrapped::file(&2)), ("odd", "even"));
     assert_eq!(Wrapped::replicas(&1, 2), [NodeId::at(1)].into());
     assert_eq!(Wrapped::other_quorums(&1, 2)[0].members, [NodeId::at(0)].into());

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, VoterSet};
-use shaketable_sim::node::{LeaseReads, Node, Recovered};
+use shaketable_sim::node::{Node, Recovered};
 use shaketable_sim::{facts, node};
 
 mod bugs;
@@ -204,8 +204,8 @@ impl Node for MapReduce {
         FileSystem::clock_bound(&config.files)
     }
 
-    fn lease_reads(config: &Config) -> Option<LeaseReads> {
-        FileSystem::lease_reads(&config.files)
+    fn lease_length(config: &Config) -> Option<Span> {
+        FileSystem::lease_length(&config.files)
     }
 
     fn lease_until(&self) -> Option<Instant> {

@@ -20,7 +20,7 @@ use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::check::invariant::{InvariantViolation, Now, Property};
 use shaketable_sim::facts::{Cluster, Command, Milestone, Observation, VoterSet};
 use shaketable_sim::faults::{FAULTS, FaultType};
-use shaketable_sim::node::{Ctx, DiskError, EffectOf, Invariants, LeaseReads, Message, Node, Op, Recovered};
+use shaketable_sim::node::{Ctx, DiskError, EffectOf, Invariants, Message, Node, Op, Recovered};
 use shaketable_sim::param::Args;
 use shaketable_sim::protocol::ProtocolType;
 use shaketable_sim::spec::any::Any;
@@ -209,8 +209,8 @@ impl<N: Node> Node for Reworked<N> {
         N::clock_bound(&config.inner)
     }
 
-    fn lease_reads(config: &Self::Config) -> Option<LeaseReads> {
-        N::lease_reads(&config.inner)
+    fn lease_length(config: &Self::Config) -> Option<Span> {
+        N::lease_length(&config.inner)
     }
 
     fn serves_within(config: &Self::Config, round_trip: Span) -> Option<Span> {

@@ -304,7 +304,9 @@ impl Parser<'_> {
                 BOUNDS.iter().all(|(key, own)| *own != signature || self.key_in("expect", key).is_some())
             }
             (SEQUENCE, _) => self.key_in("expect", SEQUENCE).is_some(),
-            ("lease", _) => sections.check.get("leases") == Some(&Value::Flag(true)),
+            ("lease", _) => {
+                sections.check.get("leases") == Some(&Value::Flag(true)) && consensus != Some(&Value::Flag(false))
+            }
             _ => true,
         };
         if !checked || disables(disabled(sections), signature) {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Consensus, Replica};
 use crate::base::id::NodeId;
-use crate::facts::{CHANGED_MEMBERS, Milestone, Role};
+use crate::facts::{Fact, Role};
 
 /// The voter sets of which a quorum needs a majority each: one, or two in a joint configuration.
 pub(super) type Configuration = Vec<BTreeSet<NodeId>>;
@@ -25,7 +25,7 @@ impl<C: Consensus> Replica<C> {
             has_changed && outgoing.is_empty() && progress.observation.role == Role::Leader
         });
         if has_completed_change {
-            self.io.reached(Milestone { name: CHANGED_MEMBERS, doc: "" });
+            self.io.declare(Fact::ChangedMembers);
         }
     }
 }

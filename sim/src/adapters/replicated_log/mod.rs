@@ -25,7 +25,7 @@ use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::facts::log::Log;
 use crate::facts::view::View;
-use crate::facts::{Cluster, Command, IGNORED_COMMAND, Milestone, Observation, VoterSet};
+use crate::facts::{Cluster, Command, Fact, Milestone, Observation, VoterSet};
 use crate::node::Recovered;
 use crate::spec::Spec;
 
@@ -52,7 +52,7 @@ pub use store::{Content, Record, readable};
 /// | `quorum` | what a node applies or reports as committed is on the disks of a majority |
 /// | `no-retreat` | indexes only advance; committed entries stay on a majority |
 /// | `commit-quorum` | the first node to apply an entry has heard that a majority synced it |
-/// | `read-quorum`, `fresh-reads` | a majority confirms each read, which misses no commit |
+/// | `read-quorum`, `fresh-reads` | a majority confirms each read, which misses no write |
 /// | `same-state` | equal indexes have equal states |
 /// | `election-safety` | no two nodes report that they lead one term |
 /// | `liveness/rejoin` | no member remains a candidate after the heal |
@@ -188,9 +188,8 @@ pub trait Consensus: Sized + 'static {
 /// A node that hosts a consensus crate: register `Tasks<ReplicatedLog<C>>`.
 pub struct ReplicatedLog<C>(PhantomData<C>);
 
-/// The signal for a command that the crate has refused.
-const REFUSED: Milestone =
-    Milestone { name: IGNORED_COMMAND, doc: "set `node` to a node whose role lets it accept the command" };
+/// The fate of a command that the crate has refused.
+const REFUSED: Fact = Fact::IgnoredCommand { remedy: "set `node` to a node whose role lets it accept the command" };
 
 /// The most events that precede one call of `work`. Each start of a node samples one of these.
 const BATCH_LIMITS: [usize; 5] = [1, 1, 2, 4, usize::MAX];
@@ -307,7 +306,7 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
                         Command::Reconfigure(members) => node.reconfigure(&members),
                     };
                     if !is_accepted {
-                        io.reached(REFUSED);
+                        io.declare(REFUSED);
                     }
                 }
                 Event::Tick => {

@@ -17,7 +17,7 @@ use crate::base::id::{NodeId, RequestId};
 use crate::base::rng::Stream;
 use crate::base::sorted::Map;
 use crate::base::time::{Instant, Span};
-use crate::facts::{Command, Milestone};
+use crate::facts::{Command, Fact, Milestone};
 use crate::node::{Ctx, DiskError, Effect, EffectOf, Op, Ret, source};
 use crate::trace::sources::Call;
 
@@ -330,6 +330,10 @@ impl<A: AsyncNode> Io<A> {
         self.0.ask(Effect::Reached(milestone));
     }
 
+    pub(crate) fn declare(&self, fact: Fact) {
+        self.0.ask(Effect::Declare(fact));
+    }
+
     fn signal(&self, purpose: Purpose) -> Signal {
         self.0.last_signal.set(self.0.last_signal.get() + 1);
         let signal = Signal { number: self.0.last_signal.get(), purpose };
@@ -362,6 +366,14 @@ impl<A: AsyncNode> Request<A> {
     #[track_caller]
     pub fn reply(self, ret: Ret<Tasks<A>>) {
         self.io.0.ask(Effect::Reply { to: self.id, ret });
+    }
+
+    /// Responds to a read under a lease, like
+    /// [`Ctx::reply_by_lease`](crate::node::Ctx::reply_by_lease).
+    #[track_caller]
+    pub fn reply_by_lease(self, ret: Ret<Tasks<A>>) {
+        self.io.0.ask(Effect::Reply { to: self.id, ret });
+        self.io.declare(Fact::LeaseRead(self.id.op));
     }
 
     /// Rejects the request, with a hint which node might accept it. Only allowed if this attempt

@@ -16,7 +16,7 @@ use crate::base::time::{Instant, Ppm, Span};
 use crate::facts::log::Log;
 use crate::facts::view::View;
 use crate::facts::{Cluster, Command, ConsensusChecks, Milestone, Observation, VoterSet};
-use crate::node::{Ctx, DiskError, Encoding, Invariants, LeaseReads, Message, Node, Op, Recovered};
+use crate::node::{Ctx, DiskError, Encoding, Invariants, Message, Node, Op, Recovered};
 use crate::spec::{Data, Spec};
 
 use executor::Executor;
@@ -160,8 +160,8 @@ pub trait AsyncNode: Sized + 'static {
         None
     }
 
-    /// Returns how this service answers reads by a lease. See [`Node::lease_reads`].
-    fn lease_reads(config: &Self::Config) -> Option<LeaseReads> {
+    /// Returns how long a lease lasts at most. See [`Node::lease_length`].
+    fn lease_length(config: &Self::Config) -> Option<Span> {
         let _ = config;
         None
     }
@@ -361,8 +361,8 @@ impl<A: AsyncNode> Node for Tasks<A> {
         A::clock_bound(config)
     }
 
-    fn lease_reads(config: &A::Config) -> Option<LeaseReads> {
-        A::lease_reads(config)
+    fn lease_length(config: &A::Config) -> Option<Span> {
+        A::lease_length(config)
     }
 
     fn lease_until(&self) -> Option<Instant> {

@@ -151,10 +151,10 @@ impl Core<'_> {
     fn stale_read_excuse(&self, bound: Ppm, verdict: &mut Verdict) -> Option<Excuse> {
         let Verdict::Violation(violation) = &*verdict else { return None };
         let mut errors: Vec<&ClockError> = Vec::new();
-        let (without, how) = if let Some(lease) = self.traits.lease_reads {
+        let (without, how) = if let Some(length) = self.traits.lease_length {
             let (mut doubted, mut shown) = (Set::new(), None);
             for read in &self.evidence.lease_reads {
-                let found = self.errors_behind(read, lease.length, bound);
+                let found = self.errors_behind(read, length, bound);
                 let Some(&first) = found.first() else { continue };
                 doubted.insert(read.op);
                 if shown.is_none() || violation.about.contains(&read.op) {
@@ -187,8 +187,8 @@ impl Core<'_> {
 
     /// Returns whether a clock beyond the bound can have invalidated a node's present lease.
     pub(in crate::world) fn has_clock_error_behind_lease(&self, node: NodeId, op: OpId) -> bool {
-        let (Some(lease), Some(bound)) = (self.traits.lease_reads, self.traits.clock_bound) else { return false };
-        !self.errors_behind(&LeaseRead { node, op, at: self.now }, lease.length, bound).is_empty()
+        let (Some(length), Some(bound)) = (self.traits.lease_length, self.traits.clock_bound) else { return false };
+        !self.errors_behind(&LeaseRead { node, op, at: self.now }, length, bound).is_empty()
     }
 
     /// Returns the errors that can have invalidated a lease. Jumps count only if, together with the

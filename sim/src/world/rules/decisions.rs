@@ -9,7 +9,7 @@ use crate::base::id::NodeId;
 use crate::check::invariant::{InvariantViolation, NodeEvent};
 use crate::check::rules::Rule;
 use crate::facts::Role;
-use crate::facts::log::Purpose;
+use crate::facts::log::{Log, Purpose};
 use crate::facts::view::Subject;
 use crate::result::remark::{Remark, RemarkClass};
 use crate::world::Core;
@@ -38,15 +38,18 @@ impl Rules {
         Some(self.decisions.get(index as usize)?.first?.1)
     }
 
-    /// Reads the entries that a step has `changed` or appended, and lists those of its decisions
+    /// Reads the entries that a step has changed or appended, and lists those of its decisions
     /// that need a check. `position` is the write that stores them. Returns the commit index, as
     /// far as the log reaches.
     #[inline(always)]
-    pub(super) fn take_entries(&mut self, step: &Step<'_>, position: u64, changed: &Range<u64>) -> u64 {
+    pub(super) fn take_entries(&mut self, step: &Step<'_>, log: &dyn Log, position: u64, is_new: bool) -> u64 {
         let (peer, Glance { first, last, .. }) = (&self.peers[step.node.index()], step.is);
         assert!(first > 0, "`Log::indexes` begins at 0, but indexes must count from 1");
-        let commit = if self.reports_late { step.is.applied } else { step.is.commit.min(last) }.max(first - 1);
-        let (is_new, known) = (peer.is_new(), peer.entries.last);
+        // A node may omit either index.
+        let reported =
+            if self.reports_late || step.is.commit == 0 { step.is.applied } else { step.is.commit.min(last) };
+        let commit = if reported == 0 { 0 } else { reported.max(first - 1) };
+        let (changed, known) = (if is_new { 1..u64::MAX } else { step.changed.clone() }, peer.entries.last);
         let settled = if is_new { 0 } else { peer.observation.commit };
         if commit < settled || (changed.contains(&settled) && settled >= first) {
             self.check_settled(step, settled, commit);
@@ -57,10 +60,16 @@ impl Rules {
         }
         let open = (settled.min(commit) + 1).max(first);
         if !changed.is_empty() {
-            self.read_entries(step, open.max(changed.start)..changed.end.min(known.min(last) + 1), position, commit);
+            self.read_entries(
+                step,
+                log,
+                open.max(changed.start)..changed.end.min(known.min(last) + 1),
+                position,
+                commit,
+            );
         }
         if last != known {
-            self.read_entries(step, open.max(known.min(last) + 1)..known.max(last) + 1, position, commit);
+            self.read_entries(step, log, open.max(known.min(last) + 1)..known.max(last) + 1, position, commit);
         }
         if commit > settled {
             self.take_commits(step, settled + 1..commit + 1, position);
@@ -68,12 +77,12 @@ impl Rules {
         commit
     }
 
-    #[inline(never)]
-    fn read_entries(&mut self, step: &Step<'_>, indexes: Range<u64>, position: u64, commit: u64) {
+    #[inline(always)]
+    fn read_entries(&mut self, step: &Step<'_>, log: &dyn Log, indexes: Range<u64>, position: u64, commit: u64) {
         let (entries, since) = (&mut self.peers[step.node.index()].entries, self.steps);
         entries.last = step.is.last;
         for index in indexes {
-            let entry = if index <= step.is.last { step.log.entry(index) } else { None };
+            let entry = if index <= step.is.last { log.entry(index) } else { None };
             let (shown, is_proposed, is_decided) =
                 entry.map_or((NONE, false, false), |entry| (digest(&entry), entry.is_proposed, entry.is_decided));
             let place =

@@ -95,7 +95,6 @@ impl Core<'_> {
             let tell = |line: &Logged, other: &Logged| format!("{} logged `{}`", name(line), line.excerpt(other));
             story.extend([tell(first, own), tell(own, first)]);
         }
-        story.push(crate::world::consensus::OPT_OUT.to_owned());
         violation.story = story.join("\n");
         self.violate_rule(node, violation);
     }

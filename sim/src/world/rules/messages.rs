@@ -123,6 +123,17 @@ pub(super) struct Heard {
     pub(super) echo: Mark,
 }
 
+/// An epoch that a node has left. Its later messages may have been made in it, and kept in an
+/// outbox.
+#[derive(Clone)]
+pub(super) struct PastEpoch {
+    /// Its first step there, and its state in the last one.
+    first: u64,
+    last: Origin,
+    /// By node: the last step that it had heard of.
+    seen: Rc<[Mark]>,
+}
+
 #[derive(Clone, Default)]
 struct Link {
     latest: Mark,
@@ -148,6 +159,10 @@ impl Links {
     #[inline]
     fn latest(&self, sender: NodeId) -> Mark {
         self.links.get(sender.index()).map_or(Mark::default(), |link| link.latest)
+    }
+
+    fn seen(&self, nodes: usize) -> Rc<[Mark]> {
+        NodeId::all(nodes).map(|node| self.latest(node)).collect()
     }
 
     #[inline(always)]
@@ -214,7 +229,31 @@ impl Link {
     }
 }
 
+impl Peer {
+    /// Must precede the change of its `origin` to another epoch, in the step that has left the old
+    /// one.
+    pub(super) fn leave_epoch(&mut self, nodes: usize) {
+        let first = self.past_epochs.last().map_or(0, |earlier| earlier.last.at.step + 1);
+        // The entries of the present step belong to the new epoch.
+        let last = Origin { at: Mark { step: self.origin.at.step - 1, ..self.origin.at }, ..self.origin };
+        self.past_epochs.push(PastEpoch { first, last, seen: self.links.seen(nodes) });
+    }
+}
+
 impl Rules {
+    /// Returns what a voter may have told a node about the epochs that it had left when it sent its
+    /// last message, newest first.
+    pub(super) fn heard_later(&self, node: NodeId, voter: NodeId) -> impl Iterator<Item = Heard> {
+        let links = &self.peers[node.index()].links;
+        let (sent, synced) = (links.latest(voter).step, links.of(voter).iter().map(|heard| heard.synced).max());
+        let left = self.peers.get(voter.index()).into_iter().flat_map(|peer| peer.past_epochs.iter().rev());
+        left.filter(move |left| left.last.at.step < sent).map(move |&PastEpoch { first, last, ref seen }| {
+            let (Origin { at, when, epoch, .. }, synced) = (last, synced.unwrap_or(0));
+            let is_epoch_synced = last.epoch_position <= synced;
+            Heard { epoch, first, last: at.step, when, synced, is_epoch_synced, echo: seen[node.index()] }
+        })
+    }
+
     /// A message leaves its sender.
     #[inline(always)]
     pub(in crate::world) fn send(&mut self, core: &Core<'_>, from: NodeId, to: NodeId, msg: Handle) {
@@ -301,5 +340,5 @@ impl Rules {
 #[cold]
 #[inline(never)]
 fn past(links: &Links, nodes: usize) -> Rc<Past> {
-    Rc::new(Past { seen: NodeId::all(nodes).map(|node| links.latest(node)).collect(), relayed: links.relayed.clone() })
+    Rc::new(Past { seen: links.seen(nodes), relayed: links.relayed.clone() })
 }

@@ -28,7 +28,7 @@ use crate::result::remark::Remark;
 use decisions::Decision;
 use entries::Entries;
 pub(super) use logged::LoggedValues;
-use messages::{InFlight, Links, Origin, Outbox};
+use messages::{InFlight, Links, Origin, Outbox, PastEpoch};
 use reads::Reads;
 pub(super) use states::Restarted;
 use states::States;
@@ -107,6 +107,8 @@ struct Peer {
     /// The number of its boots.
     life: u32,
     origin: Origin,
+    /// Oldest first.
+    past_epochs: Vec<PastEpoch>,
     /// The last epoch that it may lead without an election: its first, or one that it has led.
     mandate: u64,
     entries: Entries,
@@ -151,7 +153,7 @@ impl Rules {
                 reports_late: core.traits.is_adapter,
                 relays: false,
                 has_elections: false,
-                lease_length: core.traits.lease_reads.map(|lease| lease.length),
+                lease_length: core.traits.lease_length,
                 replicas,
                 peers: vec![Peer::default(); core.machines.len()],
                 in_flight: InFlight::default(),
@@ -208,9 +210,10 @@ impl Rules {
         peer.glance.as_ref() != Some(is) || self.reads.concern_step()
     }
 
-    /// Checks a step. Returns whether [`Rules::compare_restart`] is due after its effects.
-    #[inline(never)]
-    pub(super) fn check(&mut self, core: &mut Core<'_>, step: &Step<'_>) -> bool {
+    /// Checks a step. Returns whether [`Rules::compare_restart`] is due after its effects. `log`
+    /// is that of the step, passed separately so that the compiler knows its type.
+    #[inline(always)]
+    pub(super) fn check(&mut self, core: &mut Core<'_>, step: &Step<'_>, log: &dyn Log) -> bool {
         let (peer, machine) = (&mut self.peers[step.node.index()], &core.machines[step.node.index()]);
         peer.update_synced(machine);
         let position = if step.writes { machine.disk.position().written + 1 } else { peer.origin.synced };
@@ -218,7 +221,7 @@ impl Rules {
         if peer.glance.as_ref().is_none_or(|was| (was.role, was.epoch) != (step.is.role, epoch)) {
             return self.check_new_role(core, step, position);
         }
-        let commit = self.take_entries(step, position, &step.changed);
+        let commit = self.take_entries(step, log, position, false);
         self.check_progress(core, step, (epoch, leads, commit), false)
     }
 
@@ -226,13 +229,16 @@ impl Rules {
     #[cold]
     #[inline(never)]
     fn check_new_role(&mut self, core: &mut Core<'_>, step: &Step<'_>, position: u64) -> bool {
-        let peer = &mut self.peers[step.node.index()];
+        let (nodes, peer) = (self.peers.len(), &mut self.peers[step.node.index()]);
         let (was, is, is_new) = (peer.observation, step.is, peer.is_new());
         if is_new {
             peer.origin.epoch_position = if is.epoch > was.epoch { position } else { peer.origin.synced };
             peer.mandate = if peer.life == 1 { is.epoch } else { peer.mandate };
             self.relays = step.log.relays();
         } else if is.epoch != was.epoch {
+            if !self.reports_late {
+                peer.leave_epoch(nodes);
+            }
             peer.origin.epoch_position = position;
             self.has_elections |= was.epoch > 0 || !self.reports_late;
         }
@@ -243,7 +249,7 @@ impl Rules {
             self.reads.end_step();
             return false;
         }
-        let commit = self.take_entries(step, position, &(1..u64::MAX));
+        let commit = self.take_entries(step, step.log, position, is_new);
         if is.role == Role::Leader {
             self.check_election(step);
         }
@@ -337,7 +343,10 @@ fn violation(rule: Rule, story: String, subject: Subject) -> Box<InvariantViolat
 
 impl Core<'_> {
     #[cold]
-    pub(super) fn violate_rule(&mut self, node: NodeId, violation: InvariantViolation) {
+    pub(super) fn violate_rule(&mut self, node: NodeId, mut violation: InvariantViolation) {
+        if self.hosted.is_some() || !self.traits.is_built_in {
+            violation.story += &format!("\n{}", super::consensus::OPT_OUT);
+        }
         let doc = Rule::named(violation.property).map(|rule| rule.property().doc);
         self.violate_invariant(Some(node), violation, doc);
     }

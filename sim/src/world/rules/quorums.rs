@@ -1,7 +1,10 @@
 //! Decides whether a node has evidence of a quorum, and checks elections and leases.
 //!
 //! Evidence is a message that the node has received, and the state of its sender. Its content is
-//! unknown, so a refusal counts too. A node is evidence for itself.
+//! unknown, so a refusal counts too. A node is evidence for itself. A message also stands for
+//! the epochs that its sender has left, because it may have waited in an outbox.
+
+use std::borrow::Borrow;
 
 use super::messages::Heard;
 use super::{Rules, Step, position, violation};
@@ -63,51 +66,86 @@ impl Rules {
         }
     }
 
-    /// Returns whether a quorum has met a demand. If not, `sets` has the node's present voters.
+    /// Returns the sets of a node before its step, if it had any for this purpose.
     #[inline(always)]
-    pub(super) fn has_quorum(&mut self, step: &Step<'_>, purpose: Purpose, demand: Demand) -> bool {
-        let peer = &self.peers[step.node.index()];
-        let before = match (purpose, peer.observation.role) {
+    fn sets_before(&self, node: NodeId, purpose: Purpose) -> Option<&Quorums> {
+        let peer = &self.peers[node.index()];
+        match (purpose, peer.observation.role) {
             (Purpose::Elect, Role::Candidate) | (Purpose::Commit(_), Role::Leader) => Some(&peer.before.sets),
             (Purpose::Read, Role::Leader) if peer.before.has_current_reads => Some(&peer.before.reads),
             _ => None,
-        };
-        before.is_some_and(|sets| sets.are_met(|voter| self.meets(step.node, voter, demand)))
-            || self.has_present_quorum(step, purpose, demand)
+        }
     }
 
+    /// Returns whether a quorum has met a demand. If not, `sets` has the node's present voters.
+    #[inline(always)]
+    pub(super) fn has_quorum(&mut self, step: &Step<'_>, purpose: Purpose, demand: Demand) -> bool {
+        let links = &self.peers[step.node.index()].links;
+        if let Some(sets) = self.sets_before(step.node, purpose)
+            && sets.are_met(
+                #[inline(always)]
+                |voter| self.meets_by(step.node, voter, demand, links.of(voter).iter().rev()),
+            )
+        {
+            return true;
+        }
+        self.has_any_quorum(step, purpose, demand)
+    }
+
+    /// Does the same without a shortcut.
     #[inline(never)]
-    fn has_present_quorum(&mut self, step: &Step<'_>, purpose: Purpose, demand: Demand) -> bool {
+    fn has_any_quorum(&mut self, step: &Step<'_>, purpose: Purpose, demand: Demand) -> bool {
         Rules::query(&self.replicas, step.log, purpose, &mut self.sets);
-        self.sets.are_met(|voter| self.meets(step.node, voter, demand))
+        let mut all = std::iter::once(&self.sets).chain(self.sets_before(step.node, purpose));
+        all.any(|sets| sets.are_met(|voter| self.meets(step.node, voter, demand)))
     }
 
     /// Returns the messages of a voter in an epoch.
     #[inline]
     fn heard_in(&self, node: NodeId, voter: NodeId, epoch: u64) -> Option<&Heard> {
-        self.peers[node.index()].links.of(voter).iter().rfind(|heard| heard.epoch == epoch || self.reports_late)
+        self.peers[node.index()].links.of(voter).iter().rfind(|heard| self.is_in(heard, epoch))
     }
 
     #[inline(always)]
+    fn is_in(&self, heard: &Heard, epoch: u64) -> bool {
+        heard.epoch == epoch || self.reports_late
+    }
+
+    #[inline(never)]
     pub(super) fn meets(&self, node: NodeId, voter: NodeId, demand: Demand) -> bool {
+        self.meets_by(node, voter, demand, self.peers[node.index()].links.of(voter).iter().rev())
+            || self.meets_by(node, voter, demand, self.heard_later(node, voter))
+    }
+
+    /// Returns whether a voter has met a demand with these messages, of which the newest is first.
+    #[inline(always)]
+    fn meets_by(
+        &self,
+        node: NodeId,
+        voter: NodeId,
+        demand: Demand,
+        heard: impl Iterator<Item = impl Borrow<Heard>>,
+    ) -> bool {
         let (own, Some(other)) = (&self.peers[node.index()], self.peers.get(voter.index())) else { return false };
-        let had = |epoch, index, digest, needs_sync: bool| {
-            let (steps, synced) = match self.heard_in(node, voter, epoch) {
-                _ if voter == node => ((self.steps - 1, self.steps), own.origin.synced),
-                Some(heard) => ((heard.first, heard.last), heard.synced),
-                None => return false,
-            };
-            other.entries.had(index, digest, steps, if needs_sync { synced } else { u64::MAX })
-        };
-        let up_to = |epoch| own.links.of(voter).iter().rev().filter(move |heard| heard.epoch <= epoch);
+        let mut heard = heard.map(|heard| *heard.borrow());
         match demand {
             Demand::Vote { .. } if voter == node => own.origin.epoch_position <= own.origin.synced,
-            Demand::Vote { epoch } => self.heard_in(node, voter, epoch).is_some_and(|heard| heard.is_epoch_synced),
-            Demand::Synced { epoch, index, digest } => had(epoch, index, digest, true),
-            Demand::Stored { epoch, index, digest } => had(epoch, index, digest, false),
-            Demand::AfterStep { epoch, step } => voter == node || up_to(epoch).any(|heard| heard.echo.step >= step),
+            Demand::Vote { epoch } => heard.any(|heard| self.is_in(&heard, epoch) && heard.is_epoch_synced),
+            Demand::Synced { epoch, index, digest } | Demand::Stored { epoch, index, digest } => {
+                let (steps, synced) = match heard.find(|heard| self.is_in(heard, epoch)) {
+                    _ if voter == node => ((self.steps - 1, self.steps), own.origin.synced),
+                    Some(heard) => ((heard.first, heard.last), heard.synced),
+                    None => return false,
+                };
+                let synced = if matches!(demand, Demand::Synced { .. }) { synced } else { u64::MAX };
+                other.entries.had(index, digest, steps, synced)
+            }
+            Demand::AfterStep { epoch, step } => {
+                voter == node || heard.any(|heard| heard.epoch <= epoch && heard.echo.step >= step)
+            }
             Demand::AfterTime { epoch, clock } => {
-                voter == node || up_to(epoch).any(|heard| heard.echo.step > 0 && heard.echo.clock >= clock)
+                voter == node
+                    || heard.any(|heard| heard.epoch <= epoch && heard.echo.step > 0 && heard.echo.clock >= clock)
             }
         }
     }
@@ -144,10 +182,7 @@ impl Rules {
         let end = clock.comparable(until, core.now);
         let begin = end.as_nanos().saturating_sub(length.as_nanos());
         let demand = Demand::AfterTime { epoch, clock: begin };
-        if step.is.role == Role::Leader
-            && end > clock.read(core.now)
-            && !self.has_quorum(step, Purpose::Read, demand)
-        {
+        if step.is.role == Role::Leader && end > clock.read(core.now) && !self.has_quorum(step, Purpose::Read, demand) {
             let action = format!("{node} takes a lease of at most {length} until {until} on its clock");
             let subject = position(step.log, self.commit.max(1));
             let violation = self.lack_of_quorum(Rule::LeaseQuorum, step, &action, demand, subject);
@@ -189,13 +224,13 @@ impl Rules {
         violation(rule, story, subject).against_any(answers, "made its last message that arrived")
     }
 
-    /// Returns whether a voter that the node has not heard from has sent a message to another.
+    /// Returns whether a voter has sent the missing evidence to another node.
     fn has_indirect_evidence(&self, node: NodeId, voters: &[NodeId], demand: Demand) -> bool {
-        let (Demand::Vote { epoch } | Demand::Synced { epoch, .. }) = demand else { return false };
-        voters
-            .iter()
-            .filter(|voter| **voter != node && self.heard_in(node, **voter, epoch).is_none())
-            .any(|&voter| NodeId::all(self.peers.len()).any(|other| other != voter && self.meets(other, voter, demand)))
+        let mut missing = voters.iter().filter(|voter| **voter != node && !self.meets(node, **voter, demand));
+        matches!(demand, Demand::Vote { .. } | Demand::Synced { .. })
+            && missing.any(|&voter| {
+                NodeId::all(self.peers.len()).any(|other| other != voter && self.meets(other, voter, demand))
+            })
     }
 
     /// Returns why a voter does not count, and the messages that fall short of the demand.

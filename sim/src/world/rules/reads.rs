@@ -1,15 +1,20 @@
 //! Checks that a linearizable read is fresh, and that a quorum has confirmed it.
+//!
+//! A read must reflect only the acknowledged writes of its key. The index of a write is unknown,
+//! but it is beyond all that were committed when the write first arrived.
 
 use super::quorums::Demand;
 use super::{Rules, Step, position, violation};
-use crate::base::id::{NodeId, OpId};
+use crate::base::id::{Key, NodeId, OpId};
+use crate::base::sorted::Map;
 use crate::check::rules::Rule;
 use crate::facts::Role;
 use crate::facts::log::Purpose;
 use crate::result::remark::{Remark, RemarkClass};
 use crate::world::Core;
 
-const LEASE_HELP: &str = "\nif the node relies on a lease, declare that with `Node::lease_reads`";
+const LEASE_HELP: &str =
+    "\nif the node relies on a lease, respond with `Ctx::reply_by_lease`, and implement `Node::lease_length`";
 
 /// The last read of a client.
 #[derive(Clone, Copy)]
@@ -17,22 +22,35 @@ struct Read {
     seq: u32,
     /// The first process that did not reject it, as a node and its life.
     taker: (NodeId, u32),
-    /// The step of its arrival there, and the highest commit index of any node at that time.
+    /// The step of its arrival there, and the index that it had to reflect at that time.
     step: u64,
-    commit: u64,
+    index: u64,
     /// Whether another process has accepted it too. It may then be in the log, or in a session.
     is_shared: bool,
     is_answered: bool,
 }
 
+/// The last write of a client.
+#[derive(Clone, Copy)]
+struct Write {
+    seq: u32,
+    key: Key,
+    /// The lowest index that it can have.
+    index: u64,
+}
+
 #[derive(Clone, Default)]
 pub(super) struct Reads {
+    /// By client.
+    writes: Vec<Option<Write>>,
+    /// The highest of those indexes among the acknowledged writes of each key.
+    written: Map<Key, u64>,
     /// By client.
     last: Vec<Option<Read>>,
     /// The number of those that are not answered.
     waiting: usize,
-    /// The read that the present step receives.
-    arrival: Option<OpId>,
+    /// The read that the present step receives, and the index that it must reflect.
+    arrival: Option<(OpId, u64)>,
     /// The reads that it answers, each with whether it does so by a lease.
     answers: Vec<(OpId, bool)>,
 }
@@ -70,37 +88,62 @@ impl Reads {
 }
 
 impl Rules {
-    /// Must precede the step that receives a read.
-    #[inline]
-    pub(in crate::world) fn receive_read(&mut self, op: OpId) {
-        if self.checks(Rule::ReadQuorum) || self.checks(Rule::FreshReads) {
-            self.reads.arrival = Some(op);
+    /// Must precede the step that receives an operation.
+    #[inline(never)]
+    pub(in crate::world) fn receive_request(&mut self, op: OpId, key: Key, is_read: bool) {
+        if !self.checks(Rule::ReadQuorum) && !self.checks(Rule::FreshReads) {
+            return;
+        }
+        let Reads { writes, written, arrival, .. } = &mut self.reads;
+        if is_read {
+            *arrival = Some((op, written.get(&key).map_or(0, |index| self.commit.min(*index))));
+            return;
+        }
+        if op.client.index() >= writes.len() {
+            writes.resize(op.client.index() + 1, None);
+        }
+        let last = &mut writes[op.client.index()];
+        if last.is_none_or(|last| last.seq < op.seq) {
+            *last = Some(Write { seq: op.seq, key, index: self.commit + 1 });
         }
     }
 
     /// Must precede the check of the step that responds to an operation.
-    #[inline]
-    pub(in crate::world) fn note_reply(&mut self, op: OpId, is_by_lease: bool) {
-        if self.reads.arrival == Some(op) || self.reads.get(op).is_some() {
-            self.reads.answers.push((op, is_by_lease));
+    #[inline(never)]
+    pub(in crate::world) fn note_reply(&mut self, op: OpId) {
+        if let Some(Some(write)) = self.reads.writes.get(op.client.index())
+            && write.seq == op.seq
+        {
+            let known = self.reads.written.get_or_default(write.key);
+            *known = write.index.max(*known);
+        } else if self.reads.arrival.is_some_and(|(read, _)| read == op) || self.reads.get(op).is_some() {
+            self.reads.answers.push((op, false));
+        }
+    }
+
+    /// Must follow that, if the response relies on a lease. One without a length does not count.
+    #[inline(never)]
+    pub(in crate::world) fn note_lease_read(&mut self, op: OpId) {
+        if let Some((_, is_by_lease)) = self.reads.answers.iter_mut().rfind(|(answered, _)| *answered == op) {
+            *is_by_lease = self.lease_length.is_some();
         }
     }
 
     #[inline(never)]
     pub(super) fn check_reads(&mut self, core: &mut Core<'_>, step: &Step<'_>, epoch: u64) {
         let taker = (step.node, self.peers[step.node.index()].life);
-        if let Some(op) =
-            self.reads.arrival.filter(|op| !step.rejects || self.reads.answers.iter().any(|it| it.0 == *op))
+        if let Some((op, index)) = self.reads.arrival
+            && (!step.rejects || self.reads.answers.iter().any(|it| it.0 == op))
         {
-            let (step, commit) = (self.steps, self.commit);
-            self.reads.accept(op, Read { seq: op.seq, taker, step, commit, is_shared: false, is_answered: false });
+            let read = Read { seq: op.seq, taker, step: self.steps, index, is_shared: false, is_answered: false };
+            self.reads.accept(op, read);
         }
         for place in 0..self.reads.answers.len() {
             let (op, is_by_lease) = self.reads.answers[place];
             let Some(read) = self.reads.get(op) else { continue };
             let read = std::mem::replace(read, Read { is_answered: true, ..*read });
             self.reads.waiting -= usize::from(!read.is_answered);
-            // Without `lease_reads`, every read may rely on a clock bound.
+            // Without `lease_length`, every read may rely on a clock bound.
             let may_use_clock = core.traits.clock_bound.is_some() && self.lease_length.is_none();
             if is_by_lease && step.is.lease_until.is_none() && !core.traits.is_built_in {
                 let remedy = "return the end of the lease from `Node::lease_until`";
@@ -121,15 +164,17 @@ impl Rules {
             let asked = Demand::AfterStep { epoch: u64::MAX, step: read.step };
             NodeId::all(self.peers.len()).any(|other| other != node && self.meets(node, other, asked))
         };
-        if applied < read.commit
+        if applied < read.index
+            && self.peers.iter().any(|peer| peer.observation.applied > 0)
             && !is_proxy
             && (!by_lease || core.plan.checks_beyond_assumptions() || !core.has_clock_error_behind_lease(node, op))
         {
-            let at = position(step.log, read.commit);
+            let at = position(step.log, read.index);
             let story = format!(
-                "{node} answers the read {op} after applying {applied} entries, but {at} was committed when it arrived"
+                "{node} answers the read {op} after applying {applied} entries, but a write of its key at {at} or \
+                 later was acknowledged before it arrived"
             );
-            let committed = self.first_decider(read.commit);
+            let committed = self.first_decider(read.index);
             self.report(violation(Rule::FreshReads, story, at).about(op).against_any(committed, "decided the entry"));
         }
         let is_exempt = by_lease || read.is_shared || !self.has_elections || (is_proxy && !self.relays);
@@ -142,9 +187,9 @@ impl Rules {
         }
         Rules::query(&self.replicas, step.log, Purpose::Read, &mut self.sets);
         let action = format!("{node} answers the read {op}{}", self.in_epoch(epoch));
-        let subject = position(step.log, read.commit.max(1));
+        let subject = position(step.log, self.commit.max(1));
         let mut violation = self.lack_of_quorum(Rule::ReadQuorum, step, &action, demand, subject).about(op);
-        if self.lease_length.is_none() && !core.traits.is_built_in && !core.traits.is_adapter {
+        if !core.traits.is_built_in && !core.traits.is_adapter {
             violation.story += LEASE_HELP;
         }
         self.report(violation);

@@ -35,6 +35,7 @@ pub(super) fn trace_requested<N: Node>(core: &mut Core<'_>, effects: &[EffectOf<
             Effect::Sync { .. } => core.note("sync, and then:".to_owned()),
             Effect::Note(text) => core.note(text.clone()),
             Effect::Reached(milestone) => core.note(format!("reached {}", milestone.name)),
+            Effect::Declare(_) => {}
             Effect::Halt(why) => core.note(format!("halt: {why}")),
         }
     }

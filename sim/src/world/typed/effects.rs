@@ -25,7 +25,7 @@ impl<N: Node> Typed<'_, N> {
         let index = node.index();
         let process = &mut self.processes[index];
         let instrumented = !core.machines[index].armed.is_empty() || core.recorder.is_some();
-        let (mut held, mut replied) = (0_u32, None);
+        let mut held = 0_u32;
         let take = |effect: &mut EffectOf<N>| mem::replace(effect, Effect::Sync { held: 0 });
         let mut effects = self.effects.iter_mut();
         let stop = loop {
@@ -71,7 +71,6 @@ impl<N: Node> Typed<'_, N> {
                 }
                 Effect::Reply { .. } => {
                     let Effect::Reply { to, ret } = take(effect) else { unreachable!() };
-                    replied = Some(to.op);
                     core.reply::<N::Service>(node, to, ret);
                 }
                 Effect::Reject { to, hint } => core.reject(node, to, hint),
@@ -97,7 +96,8 @@ impl<N: Node> Typed<'_, N> {
                 }
                 Effect::Sync { held: following } => held = core.sync(node, following),
                 Effect::Note(ref mut text) => core.node_note(node, mem::take(text)),
-                Effect::Reached(milestone) => core.reach(node, milestone, replied),
+                Effect::Reached(milestone) => core.reach(node, milestone),
+                Effect::Declare(fact) => core.on_fact(node, fact),
                 Effect::Halt(why) => break core.exit(node, why),
             }
         };
@@ -201,7 +201,11 @@ impl<N: Node> Process<N> {
         if core.recorder.is_some() {
             core.before_traced_effect();
         }
-        let interruption = if matches!(effect, Effect::Reached(_)) { None } else { core.interruption(node, !held) };
+        let interruption = if matches!(effect, Effect::Reached(_) | Effect::Declare(_)) {
+            None
+        } else {
+            core.interruption(node, !held)
+        };
         if let (Some(recorder), None) = (&mut core.recorder, &interruption) {
             recorder.next_effect(node, held, &|| (source::fingerprint::<N>(effect), source::name::<N>(effect)));
         }

@@ -23,7 +23,7 @@ use crate::base::id::{NodeId, RequestId};
 use crate::base::slab::{Handle, Slab};
 use crate::base::time::Span;
 use crate::check::invariant::{InvariantViolation, Now};
-use crate::facts::{Cluster, IGNORED_COMMAND, Milestone, Role, VoterSet};
+use crate::facts::{Cluster, Fact, Role, VoterSet};
 use crate::machine::disk::RecordId;
 use crate::machine::timers::{Slot, TimerNames};
 use crate::node::hosted::Storage;
@@ -160,7 +160,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
             converges: self.hooks.converges(),
             milestones: self.hooks.hosting.map_or(N::MILESTONES, |hosting| hosting.milestones),
             clock_bound: N::clock_bound(self.config),
-            lease_reads: N::lease_reads(self.config),
+            lease_length: N::lease_length(self.config),
         }
     }
 
@@ -213,8 +213,8 @@ impl<N: Node> Nodes for Typed<'_, N> {
                 state.on_command(command, ctx);
                 let mut remedy = None;
                 self.effects.retain(|effect| match effect {
-                    Effect::Reached(Milestone { name: IGNORED_COMMAND, doc }) => {
-                        remedy = Some(*doc);
+                    Effect::Declare(Fact::IgnoredCommand { remedy: declared }) => {
+                        remedy = Some(*declared);
                         false
                     }
                     _ => true,
@@ -390,14 +390,12 @@ impl<N: Node> Nodes for Typed<'_, N> {
 
     #[cold]
     fn reads_by_lease(&self, core: &Core<'_>, node: NodeId, id: RequestId, op: usize) -> bool {
-        let (Some(lease), Some(state)) = (N::lease_reads(self.config), &self.processes[node.index()].state) else {
-            return false;
-        };
+        let Some(state) = &self.processes[node.index()].state else { return false };
         let machine = &core.machines[node.index()];
         let (mut rng, mut effects) = (machine.rng.clone(), Vec::new());
         let ctx = &mut Ctx::new(node, core.machines.len(), core.now, &mut rng, &mut effects).with_clock(&machine.clock);
         state.clone().on_request(id, core.history::<N::Service>()[op].op.clone(), ctx);
-        effects.iter().any(|effect| matches!(effect, Effect::Reached(reached) if reached.name == lease.milestone.name))
+        effects.iter().any(|effect| matches!(effect, Effect::Declare(Fact::LeaseRead(_))))
     }
 
     fn expose(&self, event: u64, breakpoint: fn()) {

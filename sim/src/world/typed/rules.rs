@@ -4,7 +4,7 @@ use super::inspector::MAX_TIMERS;
 use super::{Typed, version};
 use crate::base::id::{NodeId, RequestId};
 use crate::base::time::Span;
-use crate::facts::Observation;
+use crate::facts::{Fact, Observation};
 use crate::machine::Stored;
 use crate::node::{Ctx, Effect, EffectOf, Node};
 use crate::spec::Spec;
@@ -16,6 +16,12 @@ use crate::world::rules::{Glance, Restarted, Rules, Step};
 #[inline(always)]
 pub(super) fn active<N: Node>(rules: &mut Option<Box<Rules>>) -> Option<&mut Rules> {
     if N::LOG.is_some() { rules.as_deref_mut() } else { None }
+}
+
+/// Compiles the usual checks for one type of nodes, so that its methods of `Log` are inlined.
+#[inline(never)]
+fn check_changes<N: Node>(rules: &mut Rules, core: &mut Core<'_>, state: &N, step: &Step<'_>) -> bool {
+    N::LOG.is_some_and(|log| rules.check(core, step, log(state)))
 }
 
 impl<N: Node> Typed<'_, N> {
@@ -37,12 +43,14 @@ impl<N: Node> Typed<'_, N> {
     /// Must precede the handler of a request.
     #[inline(always)]
     pub(super) fn note_request(&mut self, core: &Core<'_>, id: RequestId, op: usize) {
-        if N::LOG.is_some() && N::Service::is_read(&core.history::<N::Service>()[op].op) {
-            self.tell_rules(|rules| rules.receive_read(id.op));
-        }
+        self.tell_rules(|rules| {
+            let op = &core.history::<N::Service>()[op].op;
+            rules.receive_request(id.op, N::Service::key(op), N::Service::is_read(op));
+        });
     }
 
     /// Checks the handler of a disk error before its effects are applied.
+    #[cold]
     pub(super) fn check_disk_error(&mut self, core: &mut Core<'_>, node: NodeId) {
         self.tell_rules(|rules| rules.note_disk_error(node));
         self.check_step(core, node);
@@ -51,27 +59,16 @@ impl<N: Node> Typed<'_, N> {
     /// Checks a handler before its effects are applied. Returns whether a restart is to be checked.
     #[inline(always)]
     pub(super) fn check_step(&mut self, core: &mut Core<'_>, node: NodeId) -> bool {
-        N::LOG.is_some() && self.rules.is_some() && self.describe_step(core, node)
-    }
-
-    #[inline(never)]
-    fn describe_step(&mut self, core: &mut Core<'_>, node: NodeId) -> bool {
-        let state = self.processes[node.index()].state.as_deref();
-        let (Some(log), Some(rules), Some(state)) = (N::LOG, self.rules.as_deref_mut(), state) else { return false };
+        let (Some(log), Some(rules)) = (N::LOG, self.rules.as_deref_mut()) else { return false };
+        let Some(state) = self.processes[node.index()].state.as_deref() else { return false };
         let (mut writes, mut compacts, mut rejects) = (false, false, false);
-        for (place, effect) in self.effects.iter().enumerate() {
+        for effect in &self.effects {
             match effect {
                 Effect::Write(_) => writes = true,
                 Effect::Compact(_) => (writes, compacts) = (true, true),
                 Effect::Reject { .. } => rejects = true,
-                Effect::Reply { to, .. } => {
-                    let is_by_lease = core.traits.lease_reads.is_some_and(|lease| {
-                        let is_reply = |effect: &EffectOf<N>| matches!(effect, Effect::Reply { .. });
-                        let mut later = self.effects[place + 1..].iter().take_while(|effect| !is_reply(effect));
-                        later.any(|it| matches!(it, Effect::Reached(it) if it.name == lease.milestone.name))
-                    });
-                    rules.note_reply(to.op, is_by_lease);
-                }
+                Effect::Reply { to, .. } => rules.note_reply(to.op),
+                Effect::Declare(Fact::LeaseRead(op)) => rules.note_lease_read(*op),
                 _ => {}
             }
         }
@@ -85,7 +82,7 @@ impl<N: Node> Typed<'_, N> {
         }
         let changed = *changed.start()..changed.end().saturating_add(1);
         let details = &|| state.details().into_iter().map(|(name, _)| name).collect();
-        rules.check(core, &Step { node, log, is, changed, writes, compacts, rejects, details })
+        check_changes(rules, core, state, &Step { node, log, is, changed, writes, compacts, rejects, details })
     }
 
     /// Ends the run if a step has broken a rule. A violation of the protocol's own invariants comes

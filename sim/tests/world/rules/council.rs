@@ -8,8 +8,8 @@ use serde::Serialize;
 use shaketable_sim::base::id::{NodeId, OpId, RequestId};
 use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::facts::log::{Entry, Log, Purpose, Quorums};
-use shaketable_sim::facts::{Milestone, Observation, Role};
-use shaketable_sim::node::{Ctx, LeaseReads, Message, NoInvariants, Node, Recovered};
+use shaketable_sim::facts::{Observation, Role};
+use shaketable_sim::node::{Ctx, Message, NoInvariants, Node, Recovered};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::register::{Op, Register};
 use shaketable_sim::spec::sessions::Service;
@@ -17,7 +17,6 @@ use shaketable_sim::spec::sessions::Service;
 const FIRST: NodeId = NodeId::at(0);
 const TICK: Span = Span::millis(200);
 const LEASE: Span = Span::millis(400);
-const BY_LEASE: Milestone = Milestone { name: "reads-by-lease", doc: "reads under a lease" };
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum Defect {
@@ -36,7 +35,7 @@ pub(super) enum Defect {
     ReplacesEntry,
     LowersCommit,
     SkipsEntry,
-    AppliesLate,
+    AnswersBeforeApplying,
     VotersLead,
     KeepsCampaigning,
 }
@@ -51,6 +50,13 @@ pub(super) struct Setup {
     /// Whether leases use the monotonic clock.
     pub(super) is_monotonic: bool,
     pub(super) hides_state: bool,
+    /// Whether the leader applies an entry, and answers its client, only at the next commit.
+    pub(super) applies_late: bool,
+    /// Whether the others send their answers to this kind of question only from a later epoch.
+    pub(super) flushes_late: Option<fn(&Topic) -> bool>,
+    /// Removes a fact from the observation.
+    pub(super) omit: Option<fn(&mut Observation)>,
+    pub(super) hides_lease: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize)]
@@ -95,6 +101,7 @@ pub(super) struct Council<const HAS_LOG: bool> {
     writes: BTreeMap<OpId, RequestId>,
     reads: Vec<(RequestId, Op)>,
     lease: Option<Instant>,
+    outbox: Vec<Msg>,
 }
 
 impl<const HAS_LOG: bool> Council<HAS_LOG> {
@@ -142,7 +149,10 @@ impl<const HAS_LOG: bool> Council<HAS_LOG> {
             }
             _ => true,
         };
-        if is_hasty {
+        if !is_first && self.setup.flushes_late.is_some_and(|is_late| is_late(&topic)) {
+            self.outbox.push(msg);
+            ctx.sync(());
+        } else if is_hasty {
             ctx.send(to, msg);
             ctx.after_sync(|_| {});
         } else {
@@ -171,7 +181,13 @@ impl<const HAS_LOG: bool> Council<HAS_LOG> {
     fn commit(&mut self, index: u64, ctx: &mut Ctx<'_, Self>) {
         let is_first = ctx.me() == FIRST;
         self.commit = if self.has(Defect::LowersCommit) && !is_first && index == 3 { 1 } else { index };
-        let end = self.commit - u64::from(self.has(Defect::AppliesLate) && is_first);
+        let is_late = self.setup.applies_late || self.has(Defect::AnswersBeforeApplying);
+        let end = self.commit - u64::from(is_late && is_first);
+        if self.has(Defect::AnswersBeforeApplying) && is_first {
+            let (id, op) = &self.log[index as usize - 1];
+            let ret = self.service.clone().apply_once(*id, op).ret.cloned();
+            self.writes.remove(id).zip(ret).into_iter().for_each(|(request, ret)| ctx.reply(request, ret));
+        }
         while self.applied < end.min(self.log.len() as u64) {
             let (id, op) = &self.log[self.applied as usize];
             self.applied += 1;
@@ -193,7 +209,6 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
     type Service = Register;
     type Invariants = NoInvariants;
 
-    const MILESTONES: &'static [Milestone] = &[BY_LEASE];
     const LOG: Option<fn(&Self) -> &dyn Log> = if HAS_LOG { Some(|node| node) } else { None };
 
     fn boot(setup: &Setup, disk: Recovered<Record>, ctx: &mut Ctx<'_, Self>) -> Self {
@@ -212,6 +227,11 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
     }
 
     fn on_timer(&mut self, (): (), ctx: &mut Ctx<'_, Self>) {
+        if ctx.me() != FIRST {
+            self.epoch = 2;
+            ctx.write(Record::Epoch(self.epoch));
+            return self.outbox.drain(..).for_each(|msg| ctx.send(FIRST, msg));
+        }
         ctx.set_timer((), TICK);
         if self.role != Role::Leader || self.has(Defect::KeepsCampaigning) {
             self.role = Role::Candidate;
@@ -230,8 +250,7 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
         } else if self.has(Defect::ReadsLocally) {
             ctx.reply(id, self.service.read(&op));
         } else if self.lease.is_some_and(|until| self.clock(ctx) < until) {
-            ctx.reply(id, self.service.read(&op));
-            ctx.reached(BY_LEASE);
+            ctx.reply_by_lease(id, self.service.read(&op));
         } else {
             self.reads.push((id, op));
             self.ask(Topic::Read(self.reads.len() as u64 - 1), None, ctx);
@@ -240,6 +259,7 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
 
     fn on_message(&mut self, _: NodeId, msg: Msg, ctx: &mut Ctx<'_, Self>) {
         match msg {
+            Msg::Ask(..) if self.setup.flushes_late.is_some() && self.epoch > 1 => {}
             Msg::Ask(topic, entry) => self.on_question(topic, entry, ctx),
             Msg::Commit(index) => self.commit(index, ctx),
             Msg::Yes(topic) => {
@@ -255,15 +275,17 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
 
     fn observe(&self) -> Observation {
         let Council { role, epoch, commit, applied, .. } = *self;
-        Observation { role, epoch, commit, applied, ..Observation::default() }
+        let mut observation = Observation { role, epoch, commit, applied, ..Observation::default() };
+        self.setup.omit.inspect(|omit| omit(&mut observation));
+        observation
     }
 
     fn clock_bound(setup: &Setup) -> Option<Ppm> {
         setup.has_leases.then_some(Ppm::percent(1))
     }
 
-    fn lease_reads(setup: &Setup) -> Option<LeaseReads> {
-        setup.has_leases.then_some(LeaseReads { milestone: BY_LEASE, length: LEASE })
+    fn lease_length(setup: &Setup) -> Option<Span> {
+        (setup.has_leases && !setup.hides_lease).then_some(LEASE)
     }
 
     fn lease_until(&self) -> Option<Instant> {

@@ -2,11 +2,12 @@
 
 mod council;
 
-use council::{Council, Defect, Setup};
+use council::{Council, Defect, Setup, Topic};
 use shaketable_sim::base::id::{Key, OpId};
 use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::base::time::Span;
 use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::facts::{Observation, Role};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::result::Run;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
@@ -71,11 +72,12 @@ fn each_defect_breaks_its_rule() {
         (Defect::ForgetsVoters, "restart", "it would need 2 of n1 n2 n3 instead of 1 of n1 n2 n3"),
         (Defect::LowersCommit, "agreement", "had committed index 2, but its committed entries now end at 1"),
         (Defect::SkipsEntry, "same-state", "has applied index 2, but its state differs"),
-        (Defect::AppliesLate, "fresh-reads", "was committed when it arrived"),
+        (Defect::AnswersBeforeApplying, "fresh-reads", "was acknowledged before it arrived"),
     ] {
         let violation = violation(run::<true>(&plan(), with(defect)));
         assert_eq!(violation.signature(), format!("invariant/{rule}"), "{defect:?}: {:?}", violation.story);
         assert!(violation.story.join("\n").contains(text), "{defect:?}: {:?}", violation.story);
+        assert!(violation.story.join("\n").contains("`consensus = false`"), "{defect:?}");
         assert!(violation.subject.is_some(), "{defect:?}");
     }
 }
@@ -130,14 +132,13 @@ fn the_scenario_selects_the_rules() {
         edit(&mut plan);
         run::<true>(&plan, with(Defect::ReadsLocally)).verdict != Verdict::Pass
     };
-    let expect = |plan: &mut Plan, signature: &str| plan.expect.violation = Some(signature.to_owned());
     assert!(!is_checked(&|plan| plan.check.consensus = Some(false)));
     assert!(!is_checked(&|plan| plan.check.linearizable = false));
     assert!(!is_checked(&|plan| plan.check.invariants = Some(Vec::new())));
     assert!(is_checked(&|plan| (plan.check.invariants, plan.check.consensus) = (Some(Vec::new()), Some(true))));
-    assert!(!is_checked(&|plan| expect(plan, "linearizability")));
-    assert!(!is_checked(&|plan| expect(plan, "invariant/agreement")));
-    assert!(is_checked(&|plan| expect(plan, "invariant/commit-quorum")));
+    let reads = ["invariant/read-quorum", "invariant/fresh-reads"].map(str::to_owned);
+    assert!(!is_checked(&|plan| plan.disable_properties(&reads)));
+    assert!(is_checked(&|plan| plan.disable_properties(&reads[1..])));
 }
 
 #[test]
@@ -160,4 +161,45 @@ fn reported_roles_are_checked_unless_the_scenario_opts_out() {
 fn a_missing_declaration_is_a_gap() {
     assert_eq!(gaps(&run::<false>(&plan(), Setup::default())), ["no-log"]);
     assert_eq!(gaps(&run::<true>(&plan(), Setup { hides_state: true, ..Setup::default() })), ["no-state"]);
+}
+
+#[test]
+fn an_omitted_fact_is_a_gap_and_no_violation() {
+    let without = |omit: fn(&mut Observation)| Setup { omit: Some(omit), ..Setup::default() };
+    for (setup, remedy) in [
+        (without(|it| it.role = Role::Peer), Some("`role`")),
+        (without(|it| it.epoch = 0), Some("`epoch`")),
+        (without(|it| it.applied = 0), Some("`applied`")),
+        (without(|it| (it.commit, it.applied) = (0, 0)), Some("`applied`")),
+        (Setup { has_leases: true, hides_lease: true, ..Setup::default() }, Some("`Node::lease_length`")),
+        (without(|it| it.commit = 0), None),
+    ] {
+        let run = run::<true>(&plan(), setup);
+        assert_eq!(gaps(&run), Vec::from_iter(remedy.map(|_| "undeclared")), "{remedy:?}");
+        assert!(Remark::all(RemarkClass::Gap, &run.coverage).iter().all(|gap| gap.remedy.contains(remedy.unwrap())));
+    }
+    let hasty = Setup { defect: Defect::AcksBeforeSync, ..without(|it| it.commit = 0) };
+    assert_eq!(violation(run::<true>(&plan(), hasty)).signature(), "invariant/commit-quorum");
+}
+
+#[test]
+fn a_read_need_not_reflect_a_commit_that_no_client_knows_of() {
+    let run = run::<true>(&plan(), Setup { applies_late: true, ..Setup::default() });
+    assert!(gaps(&run).is_empty() && run.coverage.completed_ops > 20);
+}
+
+#[test]
+fn an_answer_counts_even_if_it_leaves_its_sender_in_a_later_epoch() {
+    let kinds: [fn(&Topic) -> bool; 4] = [
+        |topic| matches!(topic, Topic::Elect(_)),
+        |topic| matches!(topic, Topic::Store(_)),
+        |topic| matches!(topic, Topic::Read(_)),
+        |topic| matches!(topic, Topic::Lease(_)),
+    ];
+    for (place, is_late) in kinds.into_iter().enumerate() {
+        let run =
+            run::<true>(&plan(), Setup { flushes_late: Some(is_late), has_leases: place == 3, ..Setup::default() });
+        assert_eq!(run.verdict, Verdict::Pass, "kind {place}");
+        assert_eq!((run.coverage.leader_changes, run.coverage.epochs), (1, 2), "kind {place}");
+    }
 }
