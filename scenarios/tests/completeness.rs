@@ -123,8 +123,10 @@ fn a_scenario_in_the_output_directory_is_still_tested() {
 #[test]
 fn ci_generates_the_faults_of_a_file_that_states_none() {
     let directory = project("open");
-    file(&directory, "open.toml", "protocol = 'raft/forgets-vote'\nseeds = '24..25'");
-    file(&directory, "calm.toml", "protocol = 'raft/forgets-vote'\nseeds = '24..25'\nnodes = 3\nduration = '1s'");
+    // That rule would find the bug without a fault.
+    let open = "protocol = 'raft/forgets-vote'\nseeds = '24..25'\ncheck.disable = ['invariant/restart']";
+    file(&directory, "open.toml", open);
+    file(&directory, "calm.toml", &format!("{open}\nnodes = 3\nduration = '1s'"));
     expect(&directory, &[("ci open.toml", 1, "reproduce: "), ("ci calm.toml", 0, "")]);
 }
 

@@ -196,7 +196,8 @@ pub trait Rules: Debug + Sync {
         !lease.resigned && now >= lease.begun && now < self.lease_end(lease)
     }
 
-    /// The time until which a leader relies on its lease.
+    /// Live §5.2: a lease ends before the promises do, on any clocks within the bound. If it
+    /// ends later, another leader may have been elected by then.
     fn lease_end(&self, lease: Lease) -> Instant {
         lease.begun + lease.reliable()
     }

@@ -226,7 +226,8 @@ pub trait Rules: Debug + Sync {
         !lease.resigned && now >= lease.begun && now < self.lease_end(lease)
     }
 
-    /// The time until which a leader relies on its lease.
+    /// Thesis §6.4.1: a lease ends before the promises do, on any clocks within the bound. If it
+    /// ends later, another leader may have been elected by then.
     fn lease_end(&self, lease: Lease) -> Instant {
         lease.begun + lease.reliable()
     }

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::facts::log::{Entry, Log, Purpose, Quorums};
 use shaketable_sim::facts::view::Cell;
 use shaketable_sim::spec::Spec;
@@ -32,6 +33,10 @@ impl<S: Spec> Log for Raft<S> {
 
     fn state(&self) -> Option<u64> {
         Some(self.service().digest())
+    }
+
+    fn vote(&self) -> Option<NodeId> {
+        self.vote
     }
 
     fn quorums(&self, _: Purpose, quorums: &mut Quorums) {

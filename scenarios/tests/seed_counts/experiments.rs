@@ -6,6 +6,7 @@ use super::{NO_SYNCS, assert_has, project, row, text};
 
 const UNFIRED_TRIGGER: &str = r#"
 protocol = "raft/forgets-vote"
+check.disable = ["invariant/restart"]
 duration = "3s"
 seeds = "0..10"
 fault = [

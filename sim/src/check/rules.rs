@@ -64,8 +64,8 @@ impl Rule {
             ),
             Rule::Restart => (
                 "restart",
-                "a node that restarts with all its writes has the same entries, voters and state, and no lower epoch \
-                 (Raft Figure 2, §7; Paxos §2.5)",
+                "a node that restarts with all its writes has the same entries, vote, voters and state, and no lower \
+                 epoch (Raft Figure 2, §7; Paxos §2.5)",
             ),
             Rule::Agreement => (
                 "agreement",

@@ -46,6 +46,12 @@ pub trait Log {
         None
     }
 
+    /// Returns the candidate that the node has voted for in its present epoch, if it must remember
+    /// that over a restart.
+    fn vote(&self) -> Option<NodeId> {
+        None
+    }
+
     /// Adds the sets of voters that this node needs now for one purpose. By default, that is a
     /// majority of the [replicas](crate::node::Node::replicas).
     fn quorums(&self, purpose: Purpose, quorums: &mut Quorums) {

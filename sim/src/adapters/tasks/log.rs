@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::{AsyncNode, Tasks};
+use crate::base::id::NodeId;
 use crate::facts::log::{Entry, Log, Purpose, Quorums};
 use crate::facts::view::Cell;
 
@@ -23,6 +24,10 @@ impl<A: AsyncNode> Log for Tasks<A> {
 
     fn state(&self) -> Option<u64> {
         self.with_log(|log| log.state())
+    }
+
+    fn vote(&self) -> Option<NodeId> {
+        self.with_log(|log| log.vote())
     }
 
     fn quorums(&self, purpose: Purpose, quorums: &mut Quorums) {

@@ -64,7 +64,7 @@ impl Rules {
         }
         self.states.next = self.states.next.max(applied + 1 + applied / SPACING);
         let Some(state) = step.log.state() else {
-            let remedy = "add `fn state(&self) -> Option<u64> { Some(log::digest(&self.data)) }` to `impl Log`";
+            let remedy = "return `log::digest` of the applied data, or `Service::digest`, from `Log::state`";
             return core.add_remark(Remark::new(RemarkClass::Gap, "no-state", "invariant/same-state", remedy));
         };
         let now = self.event_at(node);
@@ -93,6 +93,10 @@ impl Rules {
         if restarted.epoch < epoch {
             let story = format!("its {} would fall from {epoch} to {}", self.epoch_name, restarted.epoch);
             return Some(differs(*own.end(), story));
+        }
+        if let Some(vote) = log.vote().filter(|vote| restarted.epoch == epoch && copy.vote() != Some(*vote)) {
+            let story = format!("it would forget its vote for {vote} in {} {epoch}", self.epoch_name);
+            return Some(differs(*own.end(), story).subject(Subject::Votes(epoch)));
         }
         let last = if writes { own.end() } else { own.end().max(other.end()) };
         for index in *own.start().max(other.start())..=*last {

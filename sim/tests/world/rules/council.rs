@@ -32,6 +32,7 @@ pub(super) enum Defect {
     ForgetsEpoch,
     ForgetsEntries,
     ForgetsVoters,
+    ForgetsVote,
     ReplacesEntry,
     LowersCommit,
     SkipsEntry,
@@ -102,6 +103,7 @@ pub(super) struct Council<const HAS_LOG: bool> {
     reads: Vec<(RequestId, Op)>,
     lease: Option<Instant>,
     outbox: Vec<Msg>,
+    has_forgotten_vote: bool,
 }
 
 impl<const HAS_LOG: bool> Council<HAS_LOG> {
@@ -220,6 +222,7 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
                 Record::Entry(entry) => node.log.push(entry),
             }
         }
+        node.has_forgotten_vote = node.epoch > 0 && node.has(Defect::ForgetsVote);
         if ctx.me() == FIRST {
             ctx.set_timer((), Span::millis(1));
         }
@@ -312,6 +315,11 @@ impl<const HAS_LOG: bool> Log for Council<HAS_LOG> {
         } else if self.has(Defect::ForgetsVoters) && self.role == Role::Leader {
             quorums.at_least(1, NodeId::all(3));
         }
+    }
+
+    /// It votes only for the first node, so its epoch implies its vote.
+    fn vote(&self) -> Option<NodeId> {
+        (self.epoch > 0 && !self.has_forgotten_vote).then_some(FIRST)
     }
 
     fn relays(&self) -> bool {

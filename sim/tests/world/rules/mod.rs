@@ -68,6 +68,7 @@ fn each_defect_breaks_its_rule() {
         (Defect::ReadsLocally, "read-quorum", "n2 has answered no message that n1 sent since the read arrived"),
         (Defect::LeaseFromReceipt, "lease-quorum", "n1 takes a lease of at most 400ms"),
         (Defect::ForgetsEpoch, "restart", "its epoch would fall from 1 to 0"),
+        (Defect::ForgetsVote, "restart", "it would forget its vote for n1 in epoch 1"),
         (Defect::ForgetsEntries, "restart", "it would lack its entry at index 1"),
         (Defect::ForgetsVoters, "restart", "it would need 2 of n1 n2 n3 instead of 1 of n1 n2 n3"),
         (Defect::LowersCommit, "agreement", "had committed index 2, but its committed entries now end at 1"),
