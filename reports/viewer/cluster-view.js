@@ -75,6 +75,7 @@ class ClusterMoment {
     this.data = /** @type {ClusterData} */ (trace.cluster).moveTo(this.event);
     this.time = app.view.cursor - app.shifts[run];
     this.lanes = trace.run.lanes.flatMap(({ kind }, lane) => (kind === "node" ? [lane] : []));
+    this.disks = new Map(this.lanes.map((lane) => [lane, this.data.durability(lane, this.event)]));
     this.faults = trace.run.faults.filter(({ event, to, isFinal }) => event <= this.event && (to > this.time || isFinal));
     this.followed = [...new Set([...app.view.followed, app.view.query.trim()])];
     /** For each lane, those that its messages do not reach. @type {Set<number>[]} */
@@ -186,7 +187,8 @@ function drawShape(pen, moment, { name, isLog, columns, left, cellWidth, rowHeig
       if (!cell || !shape) return;
       const [label, value, letters] = [cell.version < 0 ? String(cell.epoch) : data.word(cell.version), data.word(cell.value), Math.floor(cellWidth / 6.2)];
       const isCommitted = cell.isDecided || (isLog && position <= shape.commit);
-      drawCell(pen, palette, box, { text: shortened(label, letters) + (cell.isProposed ? "?" : ""), colour: cell.epoch, isCommitted, isUnsynced: cell.since > node.synced, isChanged: cell.since === moment.event });
+      const isUnsynced = moment.disks.get(lane)?.isUnsynced(name, position, cell) ?? false;
+      drawCell(pen, palette, box, { text: shortened(label, letters) + (cell.isProposed ? "?" : ""), colour: cell.epoch, isCommitted, isUnsynced, isChanged: cell.since === moment.event });
       valueText(value, letters, valueLines).forEach((line, i) => pen.text(x + cellWidth / 2, box[1] + CELL_HEIGHT + 3 + i * VALUE_HEIGHT, line, { fill: ink.text, size: 9, align: "center" }));
       areas.push({ box, event: cell.since, text: `${label}: ${value}${cell.isProposed ? " (proposed)" : ""}` });
     });
@@ -272,7 +274,7 @@ function drawCluster(moment, width, surface) {
   let y = top;
   const areas = layouts.flatMap((layout) => drawShape(pen, moment, layout, (y += layout.height) - layout.height));
   if (ring) drawRing(pen, moment, layouts.flatMap(({ isLog, shown }) => (isLog ? [] : shown)), width - RING_SIZE, top);
-  drawCellKey(pen, palette, PADDING, bottom + 4);
+  drawCellKey(pen, palette, PADDING, bottom + 4, [...moment.disks].every(([lane, { isKnown }]) => isKnown || !moment.data.nodes[lane]));
   notes.forEach((line, i) => pen.text(PADDING, bottom + 8 + (i + 1) * LINE_HEIGHT, line, { fill: palette.ink.muted }));
   const roles = moment.lanes.map((lane) => `${trace.run.lanes[lane].name} ${moment.status(lane)}`).join(", ");
   return { width, height, title: `${title}: ${roles}`, areas };

@@ -19,9 +19,10 @@ class ClusterData {
   shapes = new Map();
 
   /** @param {DataHeader} header @param {Record<string, Float64Array>} columns @param {Trace} trace */
-  constructor({ words, rings }, columns, trace) {
+  constructor({ words, rings, disks = [] }, columns, trace) {
     this.words = words;
     this.rings = rings;
+    this.disks = disks;
     this.trace = trace;
     this.event = summed(columns.event);
     this.kind = columns.kind;
@@ -88,6 +89,17 @@ class ClusterData {
     const since = old?.epoch === b && old.version === c - 1 && old.value === value && old.isProposed === isProposed ? old.since : event;
     if (d === 0) shape.cells.delete(a);
     else shape.cells.set(a, { epoch: b, version: c - 1, value, isDecided: d % 2 === 1, isProposed, since });
+  }
+
+  /**
+   * Says of a node's cell after an event whether a power loss would take it. `isKnown` is false if no restarted copy of the node has shown that.
+   * @param {number} lane @param {number} event
+   */
+  durability(lane, event) {
+    const [inspected = -1, , lost] = this.disks.findLast((disk) => disk[1] === lane && disk[0] <= event) ?? [];
+    const [until, positions] = [lost ? inspected : (this.nodes[lane]?.synced ?? -1), new Set(lost?.map(String))];
+    const isUnsynced = (/** @type {number} */ name, /** @type {number} */ position, /** @type {NodeCell} */ cell) => cell.since > until || positions.has(`${name},${position}`);
+    return { isKnown: Boolean(lost), isUnsynced };
   }
 
   /** @param {number} name */

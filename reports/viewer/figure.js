@@ -35,11 +35,12 @@ function drawCell(pen, { ink, lanes }, box, { text, colour, isCommitted, isUnsyn
   pen.text(x + width / 2, y + Math.min(height, CELL_HEIGHT) / 2, text, { fill: ink.text, bold: isChanged, align: "center" });
 }
 
-/** Explains the borders of cells. @param {Pen} pen @param {Palette} palette @param {number} x @param {number} y */
-function drawCellKey(pen, palette, x, y) {
+/** Explains the borders of cells. @param {Pen} pen @param {Palette} palette @param {number} x @param {number} y @param {boolean} isInspected */
+function drawCellKey(pen, palette, x, y, isInspected) {
+  const doubt = isInspected ? "" : "perhaps ";
   const plain = { text: "", colour: 7, isCommitted: false, isUnsynced: false, isChanged: false };
   /** @type {[string, FigureCell][]} */
-  const samples = [["synced", plain], ["unsynced", { ...plain, isUnsynced: true }], ["committed", { ...plain, isCommitted: true }], ["in a snapshot", { ...plain, text: "▪", colour: null }]];
+  const samples = [[`${doubt}synced`, plain], [`${doubt}unsynced`, { ...plain, isUnsynced: true }], ["committed", { ...plain, isCommitted: true }], ["in a snapshot", { ...plain, text: "▪", colour: null }]];
   for (const [words, cell] of samples) {
     drawCell(pen, palette, [x, y - 6, 16, 12], cell);
     pen.text(x + 21, y, words, { fill: palette.ink.muted });
@@ -107,7 +108,7 @@ function drawFigure(palette, figure, width, surface) {
     layout.sentences[index].forEach((line, i) => pen.text(left, top + layout.grid + (i + 0.5) * LINE_HEIGHT, line, { fill: ink.text }));
   });
   layout.legend.forEach((line, i) => pen.text(PADDING, layout.bottom + i * LINE_HEIGHT, line, { fill: ink.text }));
-  drawCellKey(pen, palette, PADDING, layout.bottom + layout.legend.length * LINE_HEIGHT + 4);
+  drawCellKey(pen, palette, PADDING, layout.bottom + layout.legend.length * LINE_HEIGHT + 4, figure.isInspected);
   const title = [figure.title, ...figure.frames.map((frame) => frame.sentence)].join(" ").trim();
   return { width: layout.width, height: layout.height, title, areas: layout.boxes.map((box, i) => ({ box, event: figure.frames[i].event, text: "Select this event" })) };
 }

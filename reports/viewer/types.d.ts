@@ -48,6 +48,8 @@ interface Picture { width: number; height: number; title: string; areas?: Area[]
 interface FigureCell { text: string; colour: number | null; isCommitted: boolean; isUnsynced: boolean; isChanged: boolean }
 interface FigureRow { cells: (FigureCell | null)[]; epoch: string; status: string }
 interface Figure {
+  /** Whether restarted copies of the nodes have shown which cells are synced. */
+  isInspected: boolean;
   title: string; axis: string; columns: { text: string; isSubject: boolean }[]; epochName: string | null; nodes: string[]; omittedNodes: number;
   frames: { event: number; time: string; sentence: string; rows: FigureRow[] }[];
   legend: [symbol: string, meaning: string][];
@@ -56,6 +58,8 @@ interface Figure {
 /** The fourth block of a page. A word is null if it was omitted, and so are the tokens of a ring. */
 interface DataHeader {
   words: (string | null)[]; columns: RunHeader["columns"];
+  /** The cells that a power loss after an event would take from a node, or null if they are unknown. */
+  disks?: [event: number, lane: number, lost: [name: number, position: number][] | null][];
   rings: { version: string; members: string; tokens: [position: number, node: string][] | null; keys: [key: number, position: number, replicas: string][] }[];
 }
 /** `version` and `value` are words, or -1. `since` is the event that stored them. */

@@ -32,6 +32,27 @@ fn a_missing_sync_is_explained_by_the_acknowledgement() {
     }
 }
 
+/// Returns whether a first screen has given up everything that may give way to its steps: context,
+/// lanes, a second band of frames, and their sentences unless it is about a stall.
+fn has_only_steps(screen: &str) -> bool {
+    let titles = screen.lines().filter(|line| line.starts_with(' ') && line.trim_start().starts_with(['(', 'a']));
+    let is_title = |line: &&str| line.split_whitespace().nth(1).is_some_and(|it| it.starts_with(char::is_numeric));
+    let context = ["  earlier, ", "  recent data ", "\n  protocol ", " │ "];
+    titles.filter(is_title).count() <= 1
+        && !context.iter().any(|part| screen.contains(part))
+        && (screen.starts_with("violated: liveness/") || !screen.contains("\n(a) "))
+}
+
+#[test]
+fn context_gives_way_to_the_steps_until_the_first_screen_has_55_lines() {
+    for name in ["raft-commits-old-term", "raft-votes-twice", "paxos-accepts-below-promise", "ring-stale-ring"] {
+        let path = format!("{ROOT}/scenarios/negative/directed/{name}.toml");
+        let output = command(&["replay", "--seed=0", &path]).env("COLUMNS", "80").output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(text.lines().count() <= 55 && text.contains("The check fails here."), "{text}");
+    }
+}
+
 #[test]
 #[ignore = "nightly"]
 fn a_replay_shows_all_steps_and_accuses_no_sync_of_another_bug() {
@@ -42,7 +63,7 @@ fn a_replay_shows_all_steps_and_accuses_no_sync_of_another_bug() {
         }
         let output = command(&["replay", "--seed=0"]).arg(&path).env("COLUMNS", "80").output().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
-        assert!(text.starts_with("violated: ") && text.lines().count() <= 90, "{text}");
+        assert!(text.starts_with("violated: ") && (text.lines().count() <= 55 || has_only_steps(&text)), "{text}");
         let rows = json_in(Path::new(ROOT), &format!("replay {} --seed=0", path.display()))["explanation"].take();
         for step in rows.as_array().into_iter().flatten().filter_map(|row| row["step"].as_u64()) {
             assert!(text.contains(&format!("\n{step:>2}. ")), "step {step} is missing in:\n{text}");

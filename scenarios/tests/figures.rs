@@ -7,16 +7,24 @@ use serde_json::Value;
 
 use crate::common::{ROOT, command, file, files, folder, json_in, shaketable};
 
-/// Returns the first screen of a replay in 80 columns.
-fn screen(scenario: &str, seed: u64) -> String {
-    let mut replay = command(&["replay", &format!("{ROOT}/scenarios/{scenario}.toml"), &format!("--seed={seed}")]);
-    String::from_utf8(replay.env("COLUMNS", "80").output().expect("it runs").stdout).expect("text")
+/// The most steps, unless the violation and its figure mention more.
+const MAX_STEPS: usize = 13;
+
+/// Returns the output of a replay in 80 columns.
+fn replay(scenario: &str, options: &[&str]) -> String {
+    let mut replay = command(&["replay", &format!("{ROOT}/scenarios/{scenario}.toml")]);
+    String::from_utf8(replay.args(options).env("COLUMNS", "80").output().expect("it runs").stdout).expect("text")
 }
 
-/// Returns the frames, their sentences and the legend.
-fn figure(screen: &str) -> String {
-    let parts = Vec::from_iter(screen.split("\n\n").skip(1));
-    let sentences = parts.iter().position(|part| part.starts_with("(a) ")).unwrap_or_else(|| panic!("{screen}"));
+fn screen(scenario: &str, seed: u64) -> String {
+    replay(scenario, &[&format!("--seed={seed}")])
+}
+
+/// Returns all frames of a directed scenario, their sentences and the legend.
+fn figure(name: &str) -> String {
+    let report = replay(&format!("negative/directed/{name}"), &["--seed=0", "--full"]);
+    let parts = Vec::from_iter(report.split("\n\n").skip(1));
+    let sentences = parts.iter().position(|part| part.starts_with("(a) ")).unwrap_or_else(|| panic!("{report}"));
     parts[..=sentences].join("\n\n")
 }
 
@@ -44,7 +52,7 @@ fn each_shape_of_data_has_its_figure() {
         "ring-stale-ring",
         "dynamo-hints-in-memory",
     ] {
-        insta::assert_snapshot!(name, figure(&screen(&format!("negative/directed/{name}"), 0)));
+        insta::assert_snapshot!(name, figure(name));
     }
 }
 
@@ -56,8 +64,12 @@ fn every_directed_failure_of_the_core_protocols_has_a_figure_in_80_columns() {
         let name = path.file_stem().and_then(|name| name.to_str()).expect("a name");
         if ["raft-", "paxos-", "synod-", "ring-"].iter().any(|protocol| name.starts_with(protocol)) {
             let screen = screen(&format!("negative/directed/{name}"), 0);
-            if screen.starts_with("violated: invariant/") || screen.starts_with("violated: linearizability/") {
-                assert!(figure(&screen).lines().all(|line| line.chars().count() <= 80), "{screen}");
+            let starts_with = |check: &&str| screen.starts_with(&format!("violated: {check}"));
+            // These two are about no data.
+            if ["invariant/", "linearizability/"].iter().any(starts_with)
+                && !["invariant/read-quorum", "invariant/lease-quorum"].iter().any(starts_with)
+            {
+                assert!(figure(name).lines().all(|line| line.chars().count() <= 80), "{screen}");
                 count += 1;
             }
         }
@@ -70,7 +82,7 @@ fn a_long_failure_numbers_only_the_history_of_its_subject() {
     let root = Path::new(ROOT);
     let promise = steps(root, "replay scenarios/negative/paxos-forgets-promise.toml --seed=0");
     assert!(
-        promise.len() <= 14 && promise.iter().filter(|step| step.starts_with("Fault")).count() <= 2,
+        promise.len() <= MAX_STEPS && promise.iter().filter(|step| step.starts_with("Fault")).count() <= 2,
         "{promise:#?}"
     );
     assert!(
@@ -79,7 +91,7 @@ fn a_long_failure_numbers_only_the_history_of_its_subject() {
     );
 
     let ring = steps(root, "replay scenarios/negative/ring-stale-ring.toml --seed=13");
-    assert!(ring.len() <= 14 && ring.iter().any(|step| step.contains("adopts ring 28")), "{ring:#?}");
+    assert!(ring.len() <= MAX_STEPS && ring.iter().any(|step| step.contains("adopts ring 28")), "{ring:#?}");
     assert!(ring.iter().any(|step| step.contains("reconfigure") && step.contains("[n3, n4, n5, n6]")), "{ring:#?}");
     assert!(screen("negative/ring-stale-ring", 13).contains("for a shorter run: shaketable shrink "));
 }
@@ -173,8 +185,8 @@ fn a_stall_numbers_the_events_that_recur_with_their_counts() {
 
 #[test]
 fn a_figure_of_several_groups_shows_no_single_role() {
-    let screen = screen("negative/directed/transactions-absence-not-logged", 0);
-    assert!(!figure(&screen).contains("leader") && figure(&screen).matches("group 1 index").count() > 0, "{screen}");
+    let figure = figure("transactions-absence-not-logged");
+    assert!(!figure.contains("leader") && figure.contains("group 1 index"), "{figure}");
 }
 
 #[test]
@@ -238,7 +250,7 @@ fn only_data_on_which_nodes_differ_is_called_disputed() {
 }
 
 #[test]
-fn the_arrival_of_an_accused_read_is_a_step() {
+fn an_unconfirmed_read_has_the_step_of_its_arrival_and_no_history_of_the_log() {
     let (directory, line) = (folder("accused-read"), "replay reads.toml --seed=0");
     let clients = "clients = { count = 24, keys = 1, reads = 80 }\ncheck.invariants = 'all'";
     file(
@@ -250,4 +262,5 @@ fn the_arrival_of_an_accused_read_is_a_step() {
     let read = story.split("answers the read ").nth(1).and_then(|rest| rest.split(' ').next()).expect("a read");
     let steps = steps(&directory, line);
     assert!(steps.iter().any(|step| step.contains(&format!("request {read}"))), "{read}: {steps:#?}");
+    assert!(steps.iter().all(|step| !step.contains(" stores ") && !step.contains(" commits ")), "{steps:#?}");
 }

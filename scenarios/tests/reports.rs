@@ -165,8 +165,8 @@ fn the_page_of_a_trace_keeps_the_strategy() {
 #[test]
 fn the_causal_view_numbers_the_sender_of_the_offending_message() {
     for (bug, seed, sentence) in [
-        ("raft-ack-overclaims", "3", "n3 sends the Appended (term 10, round 1, match 79) that n1 receives"),
-        ("partitioned-log-commits-fetched-offsets", "0", "n7 sends the Call that n2 receives in step"),
+        ("raft-ack-overclaims", "3", "Its Appended (term 10, round 1, match 79) reaches n1"),
+        ("partitioned-log-commits-fetched-offsets", "0", "Its Call leads to step"),
     ] {
         let text = shaketable(&["replay", "--full", &format!("scenarios/negative/{bug}.toml"), "--seed", seed]).stdout;
         assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(sentence), "{text}");

@@ -7,7 +7,10 @@ use crate::recording::code::FieldChange;
 use crate::recording::{Place, Recording};
 
 /// The most characters of a field's value beside other fields.
-const BRIEF_VALUE: usize = 28;
+const BRIEF_VALUE: usize = 36;
+
+/// A field is common if more than one in so many inspected events changes it.
+const COMMON: usize = 4;
 
 /// Describes a change of a field, with values of at most `longest` characters.
 pub(crate) fn field((path, old, new): &FieldChange, longest: usize) -> String {
@@ -32,12 +35,20 @@ pub(crate) fn field((path, old, new): &FieldChange, longest: usize) -> String {
     }
 }
 
-/// Returns the changed fields of an event, the shortest first.
-pub(crate) fn fields(recording: &Recording, event: Place) -> Vec<String> {
-    let changes = recording.code.fields.get(&event).into_iter().flatten();
-    let mut fields = Vec::from_iter(changes.map(|change| field(change, BRIEF_VALUE)));
-    fields.compact_sort_by_key(String::len);
-    fields
+/// Returns the changed fields of an event, the most telling first: those that few events change,
+/// and then the shortest. A time or a random timeout is rarely the point, so it comes last, and only
+/// if the list `has_times`.
+pub(crate) fn fields(recording: &Recording, event: Place, has_times: bool) -> Vec<String> {
+    let all = &recording.code.fields;
+    let rank = |change: &FieldChange| {
+        let is_time = change.2.ends_with('s') && change.2.starts_with(|it: char| it.is_ascii_digit());
+        let events = all.values().filter(|changes| changes.iter().any(|(path, ..)| *path == change.0)).count();
+        let text = field(change, BRIEF_VALUE);
+        (is_time, events > all.len() / COMMON, text.len(), text)
+    };
+    let mut fields = Vec::from_iter(all.get(&event).into_iter().flatten().map(rank));
+    fields.compact_sort();
+    fields.into_iter().filter(|(is_time, ..)| has_times || !is_time).map(|(.., text)| text).collect()
 }
 
 /// Returns each `file:line` of an event with its effect, the most telling first.

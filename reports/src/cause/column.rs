@@ -3,7 +3,7 @@
 use shaketable_sim::facts::view::Ring;
 
 use super::Failure;
-use crate::recording::data::{Cell, Edit};
+use crate::recording::data::{Cell, Edit, Pledge};
 use crate::recording::{LaneAt, Name, Place};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,8 +16,11 @@ pub(super) enum Column {
         table: Name,
         key: Name,
     },
-    /// A field of the node's state, together with its epoch.
-    Field(&'static str),
+    Pledge(Pledge),
+    /// The commit index of a log.
+    Commit(Name),
+    /// The last index of a log.
+    Last(Name),
     /// The node's ring, with the replicas that it assigns to this key.
     Ring(Name),
     /// The node's ring, with its members.
@@ -95,10 +98,6 @@ impl Column {
             let before = std::mem::replace(&mut held[lane.0 as usize], after);
             transitions.extend((before != after).then_some(Transition { event, lane, column: self, before, after }));
         };
-        if let Column::Field(name) = self {
-            field_values(failure, name, until, &mut note);
-            return transitions;
-        }
         let mut sources = vec![Source::default(); recording.lanes.len()];
         let events = failure.data.edits.chunk_by(|one, other| one.0 == other.0);
         for edits in events.take_while(|edits| edits[0].0 <= until) {
@@ -124,6 +123,13 @@ impl Column {
                 source.value = value(cell);
             }
             (_, Edit::Key { table, key, cell }) if self == (Column::Row { table, key }) => source.value = value(cell),
+            (_, Edit::Pledge(pledge, cell)) if self == Column::Pledge(pledge) => source.value = value(cell),
+            (Column::Commit(name), Edit::Bounds { log, commit: index, .. })
+            | (Column::Last(name), Edit::Bounds { log, last: index, .. })
+                if name == log =>
+            {
+                source.value = Some((Content { epoch: index, version: None, value: "" }, Stage::Stored));
+            }
             (Column::Ring(key), Edit::Ring(number)) => {
                 let ring = &failure.data.rings[number];
                 let value = ring.placements.get(&key).map_or("", |(_, replicas)| replicas);
@@ -157,7 +163,10 @@ impl Column {
             Column::Index { log, index } => format!("{} {index}", word(log)),
             Column::Row { table, key } if word(table) == "key" => word(key).to_owned(),
             Column::Row { table, key } => format!("{} {}", word(table), word(key)),
-            Column::Field(name) => name.to_owned(),
+            Column::Pledge(Pledge::Vote) => "vote".to_owned(),
+            Column::Pledge(Pledge::Promise) => "promise".to_owned(),
+            Column::Commit(log) => format!("commit {}", word(log)),
+            Column::Last(log) => format!("last {}", word(log)),
             Column::Ring(_) | Column::Members => "ring".to_owned(),
         }
     }
@@ -175,26 +184,4 @@ pub(super) fn synced_until(failure: &Failure<'_>, lane: LaneAt, event: Place) ->
 pub(super) fn content<'a>(failure: &Failure<'a>, cell: Cell) -> Content<'a> {
     let words = &failure.data.words;
     Content { epoch: cell.epoch, version: cell.version.map(|name| words.word(name)), value: words.word(cell.value) }
-}
-
-/// Passes on the value of a field after each event that changes the state of a node.
-fn field_values<'a>(failure: &Failure<'a>, name: &str, until: Place, note: &mut dyn FnMut(Place, Held<'a>)) {
-    let recording = failure.recording;
-    let [field, epoch_field] = [name, "epoch"].map(|name| recording.fields.find(name));
-    let mut states = vec![(0, ""); recording.lanes.len()];
-    let events = recording.changes.chunk_by(|one, other| one.event == other.event);
-    for changes in events.take_while(|changes| changes[0].event <= until) {
-        let (epoch, value) = &mut states[recording.event(changes[0].event).lane.0 as usize];
-        for change in changes {
-            let text = recording.values.word(change.value);
-            if Some(change.field) == field {
-                *value = text;
-            } else if Some(change.field) == epoch_field {
-                *epoch = text.parse().unwrap_or(0);
-            }
-        }
-        let content = Content { epoch: *epoch, version: Some(value), value: "" };
-        let is_absent = matches!(*value, "" | "none");
-        note(changes[0].event, if is_absent { Held::Nothing } else { Held::Value(content, Stage::Stored) });
-    }
 }

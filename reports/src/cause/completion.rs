@@ -1,17 +1,21 @@
 //! Completes the numbered steps: adds those that the figure mentions, and those that have created
 //! what a step relies on, in a message, in memory or on disk.
 
-use super::decisive::{Chosen, Reason, add};
+use super::decisive::{Chosen, Reason, add, quorum};
 use super::dispute::ChangeKind;
 use super::durability::Loss;
 use super::{Failure, lanes, senders};
-use crate::recording::{LaneKind, Place};
+use crate::recording::code::FieldChange;
+use crate::recording::{Change, LaneKind, Place};
 
 /// From this many steps on, only those that the figure mentions are added.
 const MAX_STEPS: usize = 13;
 
 /// The most earlier writers of the fields of one step.
 const WRITERS: usize = 2;
+
+/// The number of events after its start in which a node has learnt little.
+const FRESH: usize = 4;
 
 pub(super) fn complete(failure: &Failure<'_>, chosen: &mut Chosen) {
     add_figure(failure, chosen);
@@ -32,20 +36,63 @@ pub(super) fn complete(failure: &Failure<'_>, chosen: &mut Chosen) {
         let mut changes = failure.dispute.iter().flat_map(|dispute| dispute.changes_of(*step)).peekable();
         changes.peek().is_some() && changes.all(|change| change.kind == ChangeKind::Copy)
     };
-    let messages = central.iter().filter(|step| !is_copy(step)).flat_map(|step| senders::chain(failure, *step).take(1));
-    let messages = messages.map(|(message, sender)| (sender, Reason::Sent(message)));
-    let wanted = journals.chain(decisions.iter().flat_map(fields)).chain(messages);
+    // Following the senders of senders would lead through a protocol's routine, without an end.
+    let only_sends = |step: &Place| chosen[step].iter().all(|reason| matches!(reason, Reason::Sent(_)));
+    let receipts = Vec::from_iter(central.iter().copied().filter(|step| !is_copy(step) && !only_sends(step)));
+    let messages = senders::of_events(failure, &receipts).map(|(message, sender)| (sender, Reason::Sent(message)));
+    let elections = central.iter().filter(|step| chosen[*step].contains(&Reason::Elected)).take(1);
+    let votes = Vec::from_iter(elections.flat_map(|step| quorum(failure, *step)));
+    let voters = senders::of_events(failure, &votes).map(|(vote, voter)| (voter, Reason::Sent(vote)));
+    let fields = Vec::from_iter(decisions.iter().flat_map(fields));
+    add_while_there_is_room(chosen, journals.chain(messages).chain(voters));
+    let steps = Vec::from_iter(chosen.iter().rev().filter(is_central).map(|(place, _)| *place));
+    let crashes = steps.iter().filter_map(|step| Some((recent_crash(failure, *step)?, Reason::Fault)));
+    let sent = |step: &Place| chosen[step].iter().find_map(|reason| reason.receipt()).map(|receipt| (*step, receipt));
+    let preparations = steps.iter().filter_map(sent).flat_map(|(step, receipt)| preparations(failure, step, receipt));
+    let preparations = Vec::from_iter(preparations.map(|place| (place, Reason::Prepares)));
+    add_while_there_is_room(chosen, crashes.chain(fields).chain(preparations));
+    for (place, reasons) in chosen.iter_mut().filter(|(_, reasons)| !reasons.is_empty()) {
+        if failure.dispute.iter().any(|it| !it.told_of(*place).is_empty()) && !reasons.contains(&Reason::Changed) {
+            reasons.push(Reason::Changed);
+        }
+    }
+}
+
+fn add_while_there_is_room(chosen: &mut Chosen, wanted: impl Iterator<Item = (Place, Reason)>) {
     for (place, reason) in wanted {
         let is_numbered = chosen.get(&place).is_some_and(|reasons| !reasons.is_empty());
         if !is_numbered && chosen.values().filter(|reasons| !reasons.is_empty()).count() < MAX_STEPS {
             add(chosen, place, reason);
         }
     }
-    for (place, reasons) in chosen.iter_mut().filter(|(_, reasons)| !reasons.is_empty()) {
-        if failure.dispute.iter().any(|it| !it.told_of(*place).is_empty()) && !reasons.contains(&Reason::Changed) {
-            reasons.push(Reason::Changed);
-        }
-    }
+}
+
+/// Returns the crash of a node that takes a step with hardly more than what it has recovered.
+fn recent_crash(failure: &Failure<'_>, step: Place) -> Option<Place> {
+    let (lane, recording) = (failure.lane(step), failure.recording);
+    let boot = failure.before(lane, step).take(FRESH).find(|place| failure.kind(*place) == "boot")?;
+    let crash = recording.down.iter().rfind(|down| down.lane == lane && down.event < boot)?;
+    // A crash that precedes all messages has nothing to destroy.
+    failure.before(lane, crash.event).any(|place| recording.event(place).from.is_some()).then_some(crash.event)
+}
+
+/// Returns the events that explain a message: the one that has set the timer which sends it, and the
+/// one that has made the epochs of its sender and its receiver differ.
+fn preparations(failure: &Failure<'_>, sent: Place, receipt: Place) -> impl Iterator<Item = Place> {
+    let recording = failure.recording;
+    let setter = recording.event(sent).cause.filter(|_| failure.kind(sent) == "timer");
+    let setter = setter.filter(|setter| failure.kind(*setter) == "message" && recording.changes_of(sent).is_empty());
+    let epoch = |place: Place| failure.state(failure.lane(place), "epoch", place)?.parse::<u64>().ok();
+    let later = [sent, receipt].into_iter().max_by_key(|place| epoch(*place));
+    let change = later.filter(|_| epoch(sent) != epoch(receipt) && !failure.has_several_logs).and_then(|later| {
+        let is_it = |change: &&Change| {
+            change.event <= later
+                && failure.lane(change.event) == failure.lane(later)
+                && recording.fields.word(change.field) == "epoch"
+        };
+        recording.changes.iter().rfind(is_it).filter(|change| change.was.is_some()).map(|change| change.event)
+    });
+    change.into_iter().chain(setter)
 }
 
 /// Numbers the events of the frames, the origin of each value, and the fault of each stopped node
@@ -78,21 +125,26 @@ fn compaction(failure: &Failure<'_>, restart: Place) -> Option<Place> {
     earlier.filter(compacts).take(1).find(|place| failure.before(failure.lane(*place), *place).next().is_some())
 }
 
-/// Returns the latest events that have silently set the fields which a step changes, such as the
-/// votes of a quorum. No trace shows the fields that a step only reads.
+/// Returns the latest events that have silently added to the collections which a step changes, such
+/// as the votes of a quorum. No trace shows the fields that a step only reads.
 fn writers(failure: &Failure<'_>, step: Place) -> Vec<Place> {
     let (recording, code) = (failure.recording, &failure.recording.code);
     let fields = |place: Place| code.fields.get(&place).filter(|_| failure.kind(place) != "boot");
     let earlier = failure.before(failure.lane(step), step).map_while(|place| Some((place, fields(place)?)));
     let earlier = Vec::from_iter(earlier);
     let is_silent = |place: &Place| {
-        !recording.event(*place).routine && code.sources(*place).all(|(effect, _)| effect.contains(" timer "))
+        !recording.event(*place).routine
+            && failure.data.edits_of(*place).next().is_none()
+            && code.sources(*place).all(|(effect, _)| effect.contains(" timer "))
     };
     let mut writers = Vec::new();
     for (path, ..) in fields(step).into_iter().flatten().filter(|(_, old, _)| !old.is_empty()) {
         let is_within =
             |other: &str| other.strip_prefix(path).is_some_and(|it| it.is_empty() || it.starts_with(['.', '[']));
-        let setters = earlier.iter().filter(|(_, changes)| changes.iter().any(|(other, ..)| is_within(other)));
+        let adds = |(other, old, new): &FieldChange| {
+            is_within(other) && (old.is_empty() || new.starts_with(['{', '[']) && new.len() > old.len())
+        };
+        let setters = earlier.iter().filter(|(_, changes)| changes.iter().any(adds));
         let setters = Vec::from_iter(setters.map(|(place, _)| *place));
         // A field that most events change is a clock or a counter.
         if setters.len() <= WRITERS.max(earlier.len() / 3) + 1 {

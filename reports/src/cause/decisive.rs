@@ -56,6 +56,11 @@ pub(super) enum Reason {
 }
 
 impl Reason {
+    /// Returns the event that receives the step's message.
+    pub(super) fn receipt(self) -> Option<Place> {
+        if let Reason::Sent(receipt) = self { Some(receipt) } else { None }
+    }
+
     /// Whether the step makes a decision that the violation is about.
     pub(super) fn is_decision(self) -> bool {
         matches!(self, Reason::Violation | Reason::Conflict | Reason::Served(_) | Reason::Answered(_))
@@ -151,10 +156,10 @@ pub(super) fn named(failure: &Failure<'_>) -> Chosen {
     chosen
 }
 
-/// The last messages of the same type that reached the node before the one with the violation.
+/// The last message of the same type from each other peer, before the one of an event.
 /// A node counts such responses towards a quorum without reporting a change of its state.
-pub(super) fn quorum(failure: &Failure<'_>) -> Vec<Place> {
-    let last = failure.recording.event(failure.shown);
+pub(super) fn quorum(failure: &Failure<'_>, place: Place) -> Vec<Place> {
+    let last = failure.recording.event(place);
     let alike = |place: &Place| {
         let event = failure.recording.event(*place);
         event.label == last.label && !event.routine && !event.detail.contains("\"effects\":")
@@ -163,8 +168,14 @@ pub(super) fn quorum(failure: &Failure<'_>) -> Vec<Place> {
     // Responses of an earlier epoch belong to another quorum.
     let epoch = failure.recording.fields.find("epoch");
     let keeps_epoch = |place: &Place| failure.recording.changes_of(*place).iter().all(|it| Some(it.field) != epoch);
-    let recent = failure.before(last.lane, failure.shown).take(if counts { RECENT } else { 0 });
-    recent.take_while(keeps_epoch).filter(alike).take(QUORUM).collect()
+    let recent = failure.before(last.lane, place).take(if counts { RECENT } else { 0 });
+    // A node may count a duplicate too.
+    let mut peers = Vec::from_iter(last.from.filter(|_| !last.again));
+    let is_new = |place: &Place| {
+        let from = failure.recording.event(*place).from.filter(|from| !peers.contains(from));
+        from.inspect(|from| peers.push(*from)).is_some()
+    };
+    recent.take_while(keeps_epoch).filter(alike).filter(is_new).take(QUORUM).collect()
 }
 
 pub(super) fn add(chosen: &mut Chosen, place: Place, reason: Reason) {

@@ -20,7 +20,7 @@ const MAX_VERSIONS: usize = 2;
 
 /// The history of the disputed data.
 pub(super) struct Dispute<'a> {
-    /// Never empty.
+    /// Empty if the violation is about the authority of a node, and not about any shown data.
     pub(super) columns: Vec<Column>,
     /// In the order of their events.
     pub(super) changes: Vec<DataChange<'a>>,
@@ -57,7 +57,11 @@ impl<'a> Dispute<'a> {
             return None;
         }
         let subject = &failure.violation.subject;
-        let named = subject.iter().flat_map(|subject| named_columns(failure, subject)).collect();
+        let named = Vec::from_iter(subject.iter().flat_map(|subject| named_columns(failure, subject)));
+        if named.is_empty() && matches!(subject, Some(Subject::Node(_) | Subject::Votes(_) | Subject::Promises(_))) {
+            let (changes, origins) = (Vec::new(), Vec::new());
+            return Some(Dispute { columns: named, changes, end: failure.shown, is_guess: false, origins });
+        }
         let disagreement = || Vec::from_iter(disagreement::first(failure));
         let candidates: [(&dyn Fn() -> Vec<Column>, bool); 4] = [
             (&|| key_of_operations(failure), false),
@@ -86,12 +90,7 @@ impl<'a> Dispute<'a> {
             let held = |lane, end: u32| transitions.iter().rfind(|it| it.lane == lane && it.event.0 <= end);
             let cells = frames.iter().flat_map(|frame| lanes.iter().map(|lane| held(*lane, *frame)));
             for content in cells.filter_map(|last| last?.after.content()) {
-                // A field keeps its value when only the node's epoch changes.
-                let is_same = |it: Content<'_>| match column {
-                    Column::Field("promised") => it.version == content.version,
-                    _ => it == content,
-                };
-                let first = transitions.iter().find(|it| it.after.content().is_some_and(is_same));
+                let first = transitions.iter().find(|it| it.after.content() == Some(content));
                 // A node's initial data has no step.
                 let first = first.filter(|it| failure.before(it.lane, it.event).next().is_some());
                 let origin = first.and_then(|first| {
@@ -129,9 +128,12 @@ fn named_columns(failure: &Failure<'_>, subject: &Subject) -> Vec<Column> {
             Vec::from_iter(disputed_log(failure).map(|log| Column::Index { log, index: *index }))
         }
         Subject::Key(key) => failure.data.words.find(key).map_or(Vec::new(), |key| rows(failure, key)),
-        Subject::Votes(_) | Subject::Promises(_) if failure.has_several_logs => Vec::new(),
-        Subject::Votes(_) => vec![Column::Field("vote")],
-        Subject::Promises(_) => vec![Column::Field("promised")],
+        Subject::Votes(_) | Subject::Promises(_) => {
+            let column = |(_, edit): &(Place, Edit)| {
+                if let Edit::Pledge(it, _) = edit { Some(Column::Pledge(*it)) } else { None }
+            };
+            Vec::from_iter(failure.data.edits.iter().find_map(column))
+        }
         _ => Vec::new(),
     }
 }
@@ -179,7 +181,9 @@ fn key_of_operations(failure: &Failure<'_>) -> Vec<Column> {
 /// The log entries of the violation's latest updates.
 fn entries_of_operations(failure: &Failure<'_>) -> Vec<Column> {
     let mut columns = Vec::new();
-    for operation in by_relevance(failure).into_iter().filter(|operation| !reads(operation)) {
+    let mut updates = Vec::from_iter(by_relevance(failure).into_iter().filter(|operation| !reads(operation)));
+    updates.compact_sort_by_key(|update| update.fate != Fate::Ok);
+    for operation in updates {
         let begin = failure.data.edits.partition_point(|(event, _)| *event < operation.from);
         for (_, edit) in failure.data.edits[begin..].iter().take_while(|(event, _)| *event <= failure.shown) {
             if let Edit::Entry { log, index, cell: Some(cell) } = *edit
@@ -233,7 +237,7 @@ fn disputed<'a>(failure: &Failure<'a>, subject: Option<&Subject>, transitions: &
     };
     let is_named = |&(column, content, event): &(Column, Content<'_>, Place)| match (column, subject) {
         (Column::Index { .. }, _) => true,
-        (Column::Field(_), Some(Subject::Votes(epoch) | Subject::Promises(epoch))) => {
+        (Column::Pledge(_), Some(Subject::Votes(epoch) | Subject::Promises(epoch))) => {
             content.epoch == *epoch || failure.violation.against.contains(&event)
         }
         (Column::Row { .. } | Column::Members, _) => {
@@ -295,7 +299,7 @@ fn classify<'a>(
         let is_lost = |old: &Content<'_>| match after {
             _ if before.is_proposed() => false,
             Held::Snapshot => false,
-            Held::Nothing => !matches!(column, Column::Field(_)) || failure.kind(event) == "boot",
+            Held::Nothing => !matches!(column, Column::Pledge(_)) || failure.kind(event) == "boot",
             Held::Value(content, _) => content.epoch < old.epoch || failure.kind(event) == "boot",
         };
         match (old.filter(is_lost), new) {

@@ -6,6 +6,7 @@ use super::column::{Column, Content, Transition, synced_until};
 use super::dispute::{ChangeKind, DataChange};
 use super::{Failure, effects, faults, writes};
 use crate::recording::code::Restarted;
+use crate::recording::data::Pledge;
 use crate::recording::{Band, LaneAt, Place, Stop};
 
 /// Returns whether the value that a node has stored in a transition is durable after an event.
@@ -38,11 +39,6 @@ fn has(failure: &Failure<'_>, disk: &Restarted, column: Column, content: Content
             content == Content { epoch: cell.epoch, version: cell.version.as_deref(), value: &cell.value }
         })
     };
-    if let Column::Field(name) = column {
-        let is_kept =
-            disk.details.iter().any(|(field, value)| field == name && Some(value.as_str()) == content.version);
-        return is_kept && (name != "vote" || disk.epoch == content.epoch);
-    }
     let answer = |update: &Update| match (column, update) {
         (Column::Index { log, index }, Update::Entry(name, at, cell)) if (word(log), index) == (name.as_str(), *at) => {
             Some(is_it(cell))
@@ -53,6 +49,8 @@ fn has(failure: &Failure<'_>, disk: &Restarted, column: Column, content: Content
         (Column::Row { table, key }, Update::Key(name, row, cell)) if word(table) == name && word(key) == row => {
             Some(is_it(cell))
         }
+        (Column::Pledge(Pledge::Vote), Update::Vote(cell))
+        | (Column::Pledge(Pledge::Promise), Update::Promise(cell)) => Some(is_it(cell)),
         (Column::Ring(_) | Column::Members, Update::NewRing(ring)) => Some(content.version == Some(&ring.version)),
         _ => None,
     };

@@ -7,10 +7,11 @@ use shaketable_sim::base::sort::CompactSort;
 use super::column::{Column, Content, Held, Transition};
 use super::contents::cut;
 use super::durability::is_durable;
-use super::frames::{self, Episode};
+use super::frames::{self, Episode, Importance};
 use super::names::{MAX_VERSION, letter};
 use super::narration::{self, listed};
 use super::{Failure, Lifeline, lanes, rounded};
+use crate::recording::data::Pledge;
 use crate::recording::{LaneAt, LaneKind, Place};
 
 const MAX_NODES: usize = 9;
@@ -30,11 +31,10 @@ pub(crate) struct Figure {
     /// Whether the violation is known to be about this data.
     #[serde(skip)]
     pub(crate) is_disputed: bool,
-    /// Whether all nodes that should have this data hold the same in the last frame.
+    /// Whether all nodes that have had this data hold the same in the last frame.
     #[serde(skip)]
     pub(crate) is_unanimous: bool,
     /// Whether a copy of each node was restarted to find its unsynced cells.
-    #[serde(skip)]
     pub(crate) is_inspected: bool,
     /// One for each node.
     #[serde(skip)]
@@ -72,6 +72,8 @@ pub(crate) struct Frame {
     /// The events after which the cluster looks like this. The last is `event`.
     #[serde(skip)]
     pub(crate) ends: Vec<Place>,
+    #[serde(skip)]
+    importance: Importance,
     pub(crate) event: u32,
     pub(crate) time: String,
     pub(crate) sentence: String,
@@ -127,6 +129,20 @@ impl Figure {
         }
         figure
     }
+
+    /// Removes a frame before the last one, if there is any: one that repeats the subject of its
+    /// successor, or else the least important.
+    pub(crate) fn remove_a_frame(&mut self) -> bool {
+        let subject = |frame: &Frame| {
+            let cells = frame.rows.iter().flat_map(|row| row.cells.iter().zip(&self.columns));
+            Vec::from_iter(
+                cells.filter(|(_, it)| it.is_subject).map(|(cell, _)| cell.as_ref().map(|it| it.text.clone())),
+            )
+        };
+        let worth = |pair: &[Frame]| (subject(&pair[0]) != subject(&pair[1]), pair[0].importance);
+        let least = self.frames.windows(2).map(worth).zip(0..).min();
+        least.map(|(_, index)| self.frames.remove(index)).is_some()
+    }
 }
 
 /// The text of a cell that a snapshot has replaced.
@@ -147,13 +163,12 @@ impl<'a> Track<'a> {
         self.held(lane, end) == Held::Nothing && self.until(lane, end).any(|it| it.after.content().is_some())
     }
 
-    /// Every node should have an entry of a log, but a key or a vote only if it has had one.
+    /// A node that has never had a value merely lags.
     fn is_unanimous(&self, nodes: &[LaneAt], end: Place) -> bool {
-        let is_log = matches!(self.column, Column::Index { .. });
         let counts = |lane: &&LaneAt| match self.held(**lane, end) {
             Held::Value(..) => true,
             Held::Snapshot => false,
-            Held::Nothing => is_log || self.has_dropped(**lane, end),
+            Held::Nothing => self.has_dropped(**lane, end),
         };
         let mut values = nodes.iter().filter(counts).map(|lane| self.held(*lane, end).content());
         values.next().is_none_or(|first| first.is_some() && values.all(|other| other == first))
@@ -176,10 +191,10 @@ pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
         (_, Some(stall)) if failure.data.rings.is_empty() => (frames::of_stall(failure, stall), stall.columns(failure)),
         _ => return None,
     };
-    let end = episodes.last()?.end;
+    let (end, first) = (episodes.last()?.end, *subject.first()?);
     let tracks = tracks(failure, &subject, &episodes);
     let (nodes, omitted_nodes) = nodes(failure, &tracks, end);
-    let mut painter = Painter { failure, tracks: &tracks, legend: Vec::new(), letters: Vec::new(), is_stall };
+    let mut painter = Painter { failure, tracks: &tracks, legend: Vec::new(), letters: Vec::new() };
     for value in &failure.names.0 {
         painter.letter(value);
     }
@@ -189,13 +204,14 @@ pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
         let rows = nodes.iter().map(|lane| painter.row(*lane, episode.end, previous)).collect();
         let time = rounded(failure.recording.event(episode.end).at);
         let (sentence, changes) = (episode.sentence(failure), episode.changes().collect());
-        let frame = Frame { event: episode.end.0, ends: vec![episode.end], time, sentence, changes, rows };
+        let (event, ends, importance) = (episode.end.0, vec![episode.end], episode.importance());
+        let frame = Frame { event, ends, importance, time, sentence, changes, rows };
         match frames.last_mut().filter(|last| last.looks_like(&frame)) {
             Some(last) => {
                 last.sentence += &format!(" {}", frame.sentence);
                 last.changes.extend(frame.changes);
                 last.ends.extend(frame.ends);
-                (last.event, last.time) = (frame.event, frame.time);
+                (last.event, last.time, last.importance) = (event, frame.time, importance.max(last.importance));
             }
             None => frames.push(frame),
         }
@@ -215,6 +231,8 @@ pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
         text: match track.column {
             Column::Index { index, .. } if !is_stall && has_one_log => index.to_string(),
             Column::Row { table, .. } => word(table),
+            Column::Commit(_) if !failure.has_several_logs => "commit".to_owned(),
+            Column::Last(_) if !failure.has_several_logs => "last".to_owned(),
             column => column.name(failure),
         },
         is_subject: track.is_subject && !is_stall,
@@ -234,7 +252,7 @@ pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
             Some(None) => "The progress of each node".to_owned(),
             None => title(failure, &tracks, end),
         },
-        axis: match subject[0] {
+        axis: match first {
             Column::Index { log: name, .. } | Column::Row { key: name, .. } if has_one_log => word(name),
             _ => String::new(),
         },
@@ -318,7 +336,7 @@ fn title(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> String {
         let held = |(content, nodes): &(Content<'_>, Vec<String>)| {
             let nodes = Vec::from_iter(nodes.iter().map(String::as_str));
             let mut value = narration::value(failure, *content);
-            if track.column == Column::Field("vote") {
+            if track.column == Column::Pledge(Pledge::Vote) {
                 value = format!("for {value} in {} {}", failure.recording.epoch_name(), content.epoch);
             }
             format!("{value} on {}", listed(&nodes))
@@ -345,7 +363,6 @@ struct Painter<'f, 'a> {
     legend: Vec<(String, String)>,
     /// The meaning of each letter, from `A`.
     letters: Vec<String>,
-    is_stall: bool,
 }
 
 impl<'a> Painter<'_, 'a> {
@@ -372,7 +389,7 @@ impl<'a> Painter<'_, 'a> {
                 text += PROPOSED;
                 self.explain(PROPOSED.to_owned(), "proposed, and not yet stored".to_owned());
             }
-            let is_counter = self.is_stall && matches!(track.column, Column::Field(_));
+            let is_counter = matches!(track.column, Column::Commit(_) | Column::Last(_));
             let is_unsynced =
                 !is_counter && !held.is_proposed() && stored.is_some_and(|it| !is_durable(failure, it, event));
             let colour = Some(colour).filter(|_| !is_counter);

@@ -12,9 +12,13 @@ use super::durability::Loss;
 use super::narration::{self, actor, is_volatile, listed};
 use super::stall::Stall;
 use super::{Failure, faults, rounded};
+use crate::recording::data::Pledge;
 use crate::recording::{LaneKind, Part, Place};
 
 const MAX_FRAMES: usize = 4;
+
+/// Whether the violation names a frame, and whether that creates or loses a value, or commits one.
+pub(super) type Importance = (bool, bool, bool);
 
 /// The events that one frame shows. It pictures the cluster after the last of them.
 pub(super) struct Episode<'a> {
@@ -46,10 +50,10 @@ impl<'a> Episode<'a> {
             ChangeKind::Copy => {
                 let manner =
                     |it: &DataChange<'_>| (is_volatile(failure, it), failure.kind(it.transition.event) == "boot");
-                // A sentence about a field says that the next node does the same.
+                // A sentence about a vote says that the next node does the same.
                 let replaces = |it: &DataChange<'_>| {
                     it.transition.before.content().is_some_and(|old| {
-                        matches!(it.transition.column, Column::Field("vote")) && old.epoch == it.content.epoch
+                        matches!(it.transition.column, Column::Pledge(Pledge::Vote)) && old.epoch == it.content.epoch
                     })
                 };
                 epoch(old) == epoch(new) && manner(last) == manner(next) && !replaces(last) && !replaces(next)
@@ -70,7 +74,7 @@ impl<'a> Episode<'a> {
         told.map(|(_, change)| change.transition.event)
     }
 
-    fn importance(&self) -> (bool, bool, bool) {
+    pub(super) fn importance(&self) -> Importance {
         let has = |kind| self.changes.iter().any(|change| change.kind == kind);
         (self.is_named, has(ChangeKind::Lose) || has(ChangeKind::Create), has(ChangeKind::Commit))
     }
@@ -87,7 +91,9 @@ impl<'a> Episode<'a> {
                         clauses.push(format!("{} commits it", actor(failure, same[0].transition.lane, self.end)));
                         continue;
                     }
-                    (ChangeKind::Lose, _) | (_, Column::Field(_) | Column::Ring(_)) => ("does the same", "do the same"),
+                    (ChangeKind::Lose, _) | (_, Column::Pledge(_) | Column::Ring(_)) => {
+                        ("does the same", "do the same")
+                    }
                     _ if first.transition.after.is_proposed() => ("stores it", "store it"),
                     _ => ("stores it too", "store it too"),
                 };

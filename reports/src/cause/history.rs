@@ -1,8 +1,9 @@
 //! Chooses the numbered steps of a violation from the history of its subject.
 
 use super::column::{Column, Transition};
-use super::decisive::{Chosen, Reason, add, elects};
+use super::decisive::{Chosen, Reason, add, elects, quorum};
 use super::dispute::{ChangeKind, DataChange, Dispute};
+use super::narration::is_volatile;
 use super::{Failure, dependence, lanes, senders};
 use crate::recording::{Fate, LaneAt, LaneKind, Part, Place};
 
@@ -12,6 +13,9 @@ const MAX_STEPS: usize = 10;
 /// The most steps of one kind, and the faults that precede the less essential steps.
 const EACH: usize = 3;
 const FIRST_FAULTS: usize = 2;
+
+/// The messages of a request and its response.
+const ROUND_TRIP: usize = 2;
 
 type Step = (Place, Reason);
 
@@ -25,16 +29,23 @@ pub(super) fn choose(failure: &Failure<'_>, dispute: &Dispute<'_>, chosen: &mut 
     let changes = |kind: ChangeKind| dispute.changes.iter().rev().filter(move |change| change.kind == kind);
     let step = |change: &DataChange<'_>| (change.transition.event, Reason::Changed);
 
-    let essential = changes(ChangeKind::Lose).take(EACH - 1).chain(changes(ChangeKind::Create).take(EACH));
-    let essential: Vec<Step> = essential.map(step).collect();
-    let mut others: Vec<Step> = senders::of_events(failure, &central).map(|(to, by)| (by, Reason::Sent(to))).collect();
+    let sent = |(to, by): (Place, Place)| (by, Reason::Sent(to));
+    let data = changes(ChangeKind::Lose).take(EACH - 1).chain(changes(ChangeKind::Create).take(EACH)).map(step);
+    let (data, election) = (Vec::from_iter(data), election(failure, &central));
+    // The data of a guess may be unrelated, but a leader always relies on its election.
+    let (essential, mut others) = if dispute.is_guess { (election, data) } else { (data, election) };
+    // A node that answers at once relies on what it has last heard, such as the grant of a lease.
+    let local = central.first().filter(|last| failure.kind(**last) == "request");
+    let heard =
+        local.and_then(|last| failure.before(failure.lane(*last), *last).find(|it| failure.kind(*it) == "message"));
+    others.splice(..0, senders::of_events(failure, &central).map(sent).chain(heard.map(|it| (it, Reason::Prepares))));
     // A replica only stores the version of a key that a coordinator has chosen.
     let versions = changes(ChangeKind::Create).filter(|it| matches!(it.transition.column, Column::Row { .. }));
     let origins = versions.take(EACH - 1).flat_map(|it| senders::chain(failure, it.transition.event).take(1));
     others.extend(takeovers(failure, dispute).into_iter().map(|place| (place, Reason::Prepares)));
-    others.extend(origins.map(|(to, by)| (by, Reason::Sent(to))));
+    others.extend(origins.map(sent));
     others.extend(changes(ChangeKind::Commit).take(EACH).map(step));
-    others.extend(election(failure, &central));
+    others.extend(senders::of_events(failure, &quorum(failure, failure.shown)).map(sent));
 
     let known = numbered(chosen).chain(essential.iter().chain(&others).map(|(place, _)| *place));
     let faults = dependence::faults(failure, &Vec::from_iter(known), central.first().copied());
@@ -42,9 +53,14 @@ pub(super) fn choose(failure: &Failure<'_>, dispute: &Dispute<'_>, chosen: &mut 
     let faults: Vec<Step> = faults.map(|place| (place, Reason::Fault)).take(EACH).collect();
     let (first_faults, last_faults) = faults.split_at(faults.len().min(FIRST_FAULTS));
 
-    let copies: Vec<Step> = changes(ChangeKind::Copy).filter(|it| !is_ring(it)).map(step).collect();
-    let chain = central.first().into_iter().flat_map(|last| senders::chain(failure, *last).take(EACH));
-    let chain: Vec<Step> = chain.map(|(to, by)| (by, Reason::Sent(to))).collect();
+    // The figure shows all copies, and an ordinary one has nothing more to say.
+    let is_notable = |copy: &&DataChange<'_>| {
+        let replaced = copy.transition.before.content().filter(|old| old.value != copy.content.value);
+        !is_ring(copy) && (is_volatile(failure, copy) || replaced.is_some_and(|old| old.epoch >= copy.content.epoch))
+    };
+    let copies: Vec<Step> = changes(ChangeKind::Copy).filter(is_notable).map(step).collect();
+    let chain = central.first().into_iter().flat_map(|last| senders::chain(failure, *last).take(ROUND_TRIP));
+    let chain: Vec<Step> = chain.map(sent).collect();
     for (place, reason) in [&essential, first_faults, &others, last_faults, &chain, &copies].concat() {
         if numbered(chosen).count() < MAX_STEPS || numbered(chosen).any(|known| known == place) {
             add(chosen, place, reason);

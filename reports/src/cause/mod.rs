@@ -102,6 +102,8 @@ pub(crate) struct Row {
     pub(crate) effects: Vec<String>,
     /// The number and the explanation of a decisive event.
     pub(crate) step: Option<(usize, String)>,
+    /// The part of that explanation which a short form may omit.
+    pub(crate) aside: String,
     pub(crate) weight: Weight,
     /// The state of each of the [lanes](Explanation::lanes) after the event.
     pub(crate) lifelines: Vec<Lifeline>,
@@ -322,7 +324,7 @@ pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
     let steps = steps::Steps::new(&failure, &slice);
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
     for row in &mut rows {
-        row.step = steps.of(row);
+        (row.step, row.aside) = (steps.of(row), steps.aside(row));
         row.weight =
             slice[&row.event].iter().map(|reason| reason.weight(&failure, row.event)).max().unwrap_or(Weight::Context);
         if let Some((why, step)) = requests::describe(&failure, row).zip(row.step.as_mut()) {

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::dispute::Dispute;
 
 /// A longer value gets a letter.
-const MAX_SPELLED: usize = 16;
+const MAX_SPELLED: usize = 13;
 
 /// A longer version shares one letter with its value, which only the figure uses.
 pub(super) const MAX_VERSION: usize = 6;

@@ -5,6 +5,7 @@ use super::column::{Column, Content, Held, Stage};
 use super::contents::cut;
 use super::dispute::{ChangeKind, DataChange};
 use super::durability::{Loss, is_unwritten};
+use crate::recording::data::Pledge;
 use crate::recording::{LaneAt, Place};
 
 /// The most characters of a value in a sentence.
@@ -36,8 +37,8 @@ pub(super) fn value(failure: &Failure<'_>, content: Content<'_>) -> String {
 fn placed(failure: &Failure<'_>, column: Column, content: Content<'_>) -> String {
     let (epoch, version) = (failure.recording.epoch_name(), content.version.unwrap_or_default());
     match column {
-        Column::Field("vote") => format!("its vote for {version} in {epoch} {}", content.epoch),
-        Column::Field(_) => format!("its promise for {epoch} {version}"),
+        Column::Pledge(Pledge::Vote) => format!("its vote for {version} in {epoch} {}", content.epoch),
+        Column::Pledge(Pledge::Promise) => format!("its promise for {epoch} {version}"),
         Column::Ring(key) => format!("ring {version}, with {} on {}", failure.data.words.word(key), content.value),
         _ => {
             let link = if content.version.is_none() { "of" } else { "=" };
@@ -78,11 +79,11 @@ pub(super) fn predicate(failure: &Failure<'_>, change: &DataChange<'_>) -> Strin
         _ => {
             let (epoch, old) = (failure.recording.epoch_name(), before);
             let (action, old) = match column {
-                Column::Field("vote") => (
+                Column::Pledge(Pledge::Vote) => (
                     format!("votes for {version} in {epoch} {}", content.epoch),
                     old.filter(|old| old.epoch == content.epoch),
                 ),
-                Column::Field(_) => (format!("promises {epoch} {version}"), None),
+                Column::Pledge(Pledge::Promise) => (format!("promises {epoch} {version}"), None),
                 Column::Row { .. } => (format!("stores {what}"), old.filter(|old| old.epoch >= content.epoch)),
                 _ if transition.after.is_proposed() => (format!("proposes {what}"), old),
                 _ => (format!("stores {what}"), old.filter(|old| *old != content)),

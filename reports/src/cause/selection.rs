@@ -11,7 +11,7 @@ const ELECTIONS: usize = 3;
 pub(super) fn find(failure: &Failure<'_>) -> Chosen {
     let mut chosen = decisive::named(failure);
     let first = chosen.keys().next().copied().unwrap_or(failure.shown);
-    for place in decisive::quorum(failure) {
+    for place in decisive::quorum(failure, failure.shown) {
         chosen.entry(place).or_default();
     }
     if let Some(dispute) = &failure.dispute {
@@ -25,9 +25,10 @@ pub(super) fn find(failure: &Failure<'_>) -> Chosen {
         return chosen;
     }
     let places: Vec<Place> = chosen.keys().copied().collect();
+    let steps = Vec::from_iter(places.iter().copied().filter(|place| *place >= first));
     let faults = match failure.recording.about.protocol == "program" {
         true => decisive::program_faults(failure, first, &Vec::from_iter(places.iter().map(|it| failure.lane(*it)))),
-        false => dependence::faults(failure, &places, None),
+        false => dependence::faults(failure, &steps, None),
     };
     faults.into_iter().take(FAULTS).for_each(|band| decisive::add_fault(failure, band, &mut chosen));
     add_elections(failure, &mut chosen);

@@ -26,7 +26,8 @@ pub(super) fn find(failure: &Failure<'_>, chosen: &Chosen) -> Vec<(Place, Place)
     };
     let is_explained = |reason: &Reason| matches!(reason, Reason::Elected | Reason::LostWrite(_));
     let state = chosen.range(..=last).rfind(sets_state).filter(|(_, reasons)| !reasons.iter().any(is_explained));
-    let mut messages: Vec<Place> = quorum(failure).into_iter().filter(|place| is_cited(failure, *place)).collect();
+    let mut messages: Vec<Place> =
+        quorum(failure, failure.shown).into_iter().filter(|place| is_cited(failure, *place)).collect();
     messages.extend(state.map(|(place, _)| *place).filter(|place| *place != last));
     messages.push(last);
     messages.into_iter().filter_map(|message| Some((message, sender(failure, message)?))).collect()
@@ -34,9 +35,7 @@ pub(super) fn find(failure: &Failure<'_>, chosen: &Chosen) -> Vec<(Place, Place)
 
 /// Returns the messages on which these events act, each with the event that sent it.
 pub(super) fn of_events(failure: &Failure<'_>, events: &[Place]) -> impl Iterator<Item = (Place, Place)> {
-    let (last, earlier) = events.split_at(events.len().min(1));
-    let messages = [last, &quorum(failure), earlier].concat();
-    messages.into_iter().filter_map(|message| Some((message, sender(failure, message)?)))
+    events.iter().filter_map(|message| Some((*message, sender(failure, *message)?)))
 }
 
 /// Returns the message of an event with its sender, the message of that sender with its own, and so

@@ -101,7 +101,10 @@ impl Stall {
         let is_single = logs.keys().all(|(log, _)| Some(*log) == next.map(|(_, log)| log));
         let entries = next.filter(|_| is_single && self.last_progress.is_some()).into_iter();
         let entries = entries.flat_map(|(next, log)| (next..=last).map(move |index| Column::Index { log, index }));
-        [Column::Field("commit"), Column::Field("last")].into_iter().chain(entries.take(ENTRIES)).collect()
+        next.into_iter()
+            .flat_map(|(_, log)| [Column::Commit(log), Column::Last(log)])
+            .chain(entries.take(ENTRIES))
+            .collect()
     }
 
     fn recurring(&self, failure: &Failure<'_>) -> Vec<Recurring> {

@@ -10,6 +10,9 @@ use crate::recording::{Fate, LaneAt, Operation, Part, Place, Stop};
 /// Maximum length of a description that repeats a row, in characters.
 const BRIEF: usize = 180;
 
+/// The most characters of the contents of a message.
+const MAX_CONTENTS: usize = 110;
+
 pub(super) struct Steps<'a> {
     failure: &'a Failure<'a>,
     slice: &'a Chosen,
@@ -45,6 +48,7 @@ impl<'a> Steps<'a> {
         let (changes, mut told) = (reasons.contains(&Reason::Changed), reasons.clone());
         told.compact_sort_by_key(|reason| (*reason != Reason::Changed, *reason == Reason::Conflict));
         let mut sentences: Vec<String> = told.iter().filter_map(|reason| self.why(*reason, row)).collect();
+        sentences.dedup();
         // These reasons say what an event means, but not what happened in it.
         let is_abstract = |reason: &Reason| {
             matches!(reason, Reason::Violation | Reason::Conflict | Reason::Ranked | Reason::Sent(_))
@@ -98,7 +102,7 @@ impl<'a> Steps<'a> {
                 format!("{}{}", narration::event(failure, &changes)?, self.occasion(row))
             }
             Reason::Fault => self.fault(row),
-            Reason::Sent(message) => self.sent(node, message),
+            Reason::Sent(message) => self.sent(row.event, message),
             Reason::LostWrite(crash) => self.lost_write(row.event, crash),
             Reason::EarlyAcknowledgement => self.accusation()?.1,
             Reason::Sets(step) => format!("Step {} changes the same field", self.number(step)),
@@ -114,8 +118,12 @@ impl<'a> Steps<'a> {
             Reason::Elected if row.event == failure.shown => return None,
             Reason::Elected => {
                 let epoch = failure.state(event.lane, "epoch", row.event).filter(|epoch| *epoch != "0");
-                let word = failure.recording.epoch_name();
-                format!("{node} becomes leader{}", epoch.map(|epoch| format!(" of {word} {epoch}")).unwrap_or_default())
+                let epoch = epoch.map(|epoch| format!(" of {} {epoch}", failure.recording.epoch_name()));
+                // The sentence about a change has already named the epoch and the message.
+                match self.slice[&row.event].contains(&Reason::Changed) {
+                    true => format!("{node} becomes leader here"),
+                    false => format!("{node} becomes leader{}{}", epoch.unwrap_or_default(), self.occasion(row)),
+                }
             }
         })
     }
@@ -133,8 +141,7 @@ impl<'a> Steps<'a> {
     fn occasion(&self, row: &Row) -> String {
         let trigger = senders::trigger(self.failure, row.event);
         let line = self.failure.line(trigger);
-        let (message, contents) = (line["msg"].as_str().unwrap_or_default(), body(&line, BRIEF / 2));
-        let message = if contents.is_empty() { message.to_owned() } else { format!("{message} ({contents})") };
+        let message = with_contents(line["msg"].as_str().unwrap_or_default(), &line);
         match (self.failure.kind(trigger), self.failure.recording.event(trigger).from) {
             ("message", Some(from)) => format!(", on {message} from {}", self.failure.name(from)),
             ("command", _) => format!(", on the command {}", line["command"].as_str().unwrap_or_default()),
@@ -147,8 +154,7 @@ impl<'a> Steps<'a> {
         let (failure, event) = (self.failure, self.failure.recording.event(row.event));
         let node = failure.name(event.lane);
         let line = failure.line(row.event);
-        let (name, contents) = (line["msg"].as_str().unwrap_or(&row.label), body(&line, BRIEF / 3));
-        let message = if contents.is_empty() { name.to_owned() } else { format!("{name} ({contents})") };
+        let message = with_contents(line["msg"].as_str().unwrap_or(&row.label), &line);
         let is_sender = self.slice[&row.event].iter().any(|reason| matches!(reason, Reason::Sent(_)));
         let trigger = match (failure.kind(row.event), row.from) {
             ("message", Some(from)) if row.effects.is_empty() && !event.detail.contains("\"packet\":") => {
@@ -197,30 +203,35 @@ impl<'a> Steps<'a> {
                 .any(|down| down.lane == lane && down.why == Stop::Crash && later.contains(&down.event))
     }
 
-    fn sent(&self, node: &str, message: Place) -> String {
-        let (event, line) =
-            (self.failure.recording.event(message), self.failure.line(senders::trigger(self.failure, message)));
-        let (name, contents) = (line["msg"].as_str().unwrap_or("message"), body(&line, BRIEF / 3));
-        // Most steps that receive a message show its contents.
-        let (contents, when) = match self.slice.get(&message) {
-            Some(reasons) if !reasons.is_empty() => {
-                let lacks_them = reasons.iter().any(|it| matches!(it, Reason::Served(_) | Reason::Elected));
-                (if lacks_them { contents } else { String::new() }, format!("in step {}", self.number(message)))
-            }
-            _ => (contents, format!("at {}", rounded(event.at))),
-        };
-        let contents = if contents.is_empty() { contents } else { format!(" ({contents})") };
-        format!("{node} sends the {name}{contents} that {} receives {when}", self.failure.name(event.lane))
+    /// Says who receives a message of an event. The steps that receive its type share a sentence.
+    fn sent(&self, event: Place, message: Place) -> String {
+        let failure = self.failure;
+        let line = |receipt: Place| failure.line(senders::trigger(failure, receipt));
+        let is_step = |receipt: &Place| self.slice.get(receipt).is_some_and(|reasons| !reasons.is_empty());
+        let name = |receipt: Place| line(receipt)["msg"].as_str().unwrap_or("message").to_owned();
+        if !is_step(&message) {
+            let (receiver, at) = (failure.name(failure.lane(message)), rounded(failure.recording.event(message).at));
+            return format!("Its {} reaches {receiver} at {at}", with_contents(&name(message), &line(message)));
+        }
+        let receipts = self.slice[&event].iter().filter_map(|reason| reason.receipt());
+        let mut receipts = Vec::from_iter(receipts.filter(|other| is_step(other) && name(*other) == name(message)));
+        receipts.compact_sort();
+        let steps = Vec::from_iter(receipts.iter().map(|receipt| self.number(*receipt).to_string()));
+        let (plural, steps) =
+            (if steps.len() > 1 { "s" } else { "" }, Vec::from_iter(steps.iter().map(String::as_str)));
+        format!("Its {} leads to step{plural} {}", name(message), narration::listed(&steps))
+    }
+
+    /// Returns the part of a step that explains a type of fault.
+    pub(super) fn aside(&self, row: &Row) -> String {
+        let band = self.failure.recording.faults.iter().find(|band| band.event == row.event);
+        band.and_then(|band| Some(format!(" ({}: {})", band.kind, faults::meaning(&band.kind)?))).unwrap_or_default()
     }
 
     fn fault(&self, row: &Row) -> String {
         let failure = self.failure;
         let band = failure.recording.faults.iter().find(|band| band.event == row.event);
-        let fault = match band.map(|band| (band, faults::meaning(&band.kind))) {
-            Some((band, Some(meaning))) => format!("{} ({}: {meaning})", row.text, band.kind),
-            Some((_, None)) => row.text.clone(),
-            None => self.action(row, BRIEF),
-        };
+        let fault = if band.is_some() { format!("{}{}", row.text, self.aside(row)) } else { self.action(row, BRIEF) };
         let mut losses = rows::losses(&failure.line(row.event));
         if losses.is_empty() && row.mark == Mark::Crash {
             losses.push("No unsynced writes are lost".to_owned());
@@ -248,12 +259,13 @@ impl<'a> Steps<'a> {
     }
 
     fn answered(&self, operation: &Operation, row: &Row) -> String {
-        let node = narration::actor(self.failure, self.failure.lane(row.event), row.event);
-        let answer = operation.answer.as_deref().unwrap_or_default();
-        let sentence = format!("{node} answers {} {} with {answer}", operation.id, operation.asked);
-        // The sentence about a change has already named the message.
-        let is_told = self.slice[&row.event].contains(&Reason::Changed);
-        cut(&sentence, BRIEF) + &if is_told { String::new() } else { self.occasion(row) }
+        let (lane, answer) = (self.failure.lane(row.event), operation.answer.as_deref().unwrap_or_default());
+        let answers = cut(&format!("answers {} {} with {answer}", operation.id, operation.asked), BRIEF);
+        // The sentence about a change has already named the leader and the message.
+        match self.slice[&row.event].contains(&Reason::Changed) {
+            true => format!("{} {answers}", self.failure.name(lane)),
+            false => format!("{} {answers}{}", narration::actor(self.failure, lane, row.event), self.occasion(row)),
+        }
     }
 
     fn served(&self, operation: &Operation, place: Place) -> String {
@@ -266,7 +278,8 @@ impl<'a> Steps<'a> {
             }
             ("message", Some(from)) => {
                 let line = failure.line(place);
-                format!(" when it receives {} from {}", line["msg"].as_str().unwrap_or_default(), failure.name(from))
+                let message = with_contents(line["msg"].as_str().unwrap_or_default(), &line);
+                format!(" when it receives {message} from {}", failure.name(from))
             }
             _ => String::new(),
         };
@@ -314,4 +327,10 @@ impl<'a> Steps<'a> {
             kept.unwrap_or_default()
         )
     }
+}
+
+/// Names the message of a line, with its contents.
+fn with_contents(name: &str, line: &serde_json::Value) -> String {
+    let contents = body(line, MAX_CONTENTS);
+    if contents.is_empty() { name.to_owned() } else { format!("{name} ({contents})") }
 }

@@ -22,8 +22,8 @@ const KINDS: usize = 5;
 
 pub(super) fn data(recording: &Recording, data: &ClusterData, columns: &mut Columns) -> Value {
     let (mut last, mut rows) = ([[0; 4]; KINDS], Vec::with_capacity(data.edits.len()));
-    for (event, edit) in &data.edits {
-        let (kind, name, numbers) = encode(*event, *edit);
+    let edits = Vec::from_iter(data.edits.iter().filter_map(|(event, edit)| Some((*event, encode(*event, *edit)?))));
+    for &(_, (kind, name, numbers)) in &edits {
         let numbers = numbers.map(|number| number.min(MAX_NUMBER));
         let previous = std::mem::replace(&mut last[kind], numbers);
         let zigzag = |at: usize| 2 * numbers[at].abs_diff(previous[at]) - u64::from(numbers[at] < previous[at]);
@@ -40,8 +40,9 @@ pub(super) fn data(recording: &Recording, data: &ClusterData, columns: &mut Colu
     json!({
         "words": words(recording, data),
         "rings": Vec::from_iter(rings),
+        "disks": super::disks::disks(recording),
         "columns": columns.add([
-            ("event", &mut steps(data.edits.iter().map(|(event, _)| event.0.into()))),
+            ("event", &mut steps(edits.iter().map(|(event, _)| event.0.into()))),
             ("kind", &mut column(0)),
             ("name", &mut column(1)),
             ("a", &mut column(2)),
@@ -52,7 +53,7 @@ pub(super) fn data(recording: &Recording, data: &ClusterData, columns: &mut Colu
     })
 }
 
-fn encode(event: Place, edit: Edit) -> (usize, Name, [u64; 4]) {
+fn encode(event: Place, edit: Edit) -> Option<(usize, Name, [u64; 4])> {
     let numbers = |position: u64, cell: Option<Cell>| match cell {
         Some(Cell { epoch, version, value, is_decided, is_proposed }) => {
             let version = version.map_or(0, |version| u64::from(version.0) + 1);
@@ -65,13 +66,14 @@ fn encode(event: Place, edit: Edit) -> (usize, Name, [u64; 4]) {
         }
         None => [position, 0, 0, 0],
     };
-    match edit {
+    Some(match edit {
         Edit::Bounds { log, first, last, commit } => (0, log, [first, last, commit, 0]),
         Edit::Entry { log, index, cell } => (1, log, numbers(index, cell)),
         Edit::Key { table, key, cell } => (2, table, numbers(key.0.into(), cell)),
         Edit::Ring(ring) => (3, Name(0), [ring as u64, 0, 0, 0]),
         Edit::Synced(until) => (4, Name(0), [u64::from(event.0 - until.0), 0, 0, 0]),
-    }
+        Edit::Pledge(..) => return None,
+    })
 }
 
 /// Returns the texts. Values and versions far from the violation are `None`.
@@ -86,7 +88,7 @@ fn words<'a>(recording: &Recording, data: &'a ClusterData) -> Vec<Option<&'a str
             Edit::Bounds { log, .. } => ([log; 2], None),
             Edit::Entry { log, cell, .. } => ([log; 2], cell),
             Edit::Key { table, key, cell } => ([table, key], cell),
-            Edit::Ring(_) | Edit::Synced(_) => continue,
+            Edit::Pledge(..) | Edit::Ring(_) | Edit::Synced(_) => continue,
         };
         let cell = cell.filter(|_| kept.contains(&index));
         names

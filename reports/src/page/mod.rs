@@ -8,6 +8,7 @@ mod assets;
 mod cause;
 mod columns;
 mod data;
+mod disks;
 mod log;
 mod run;
 #[cfg(test)]

@@ -26,9 +26,10 @@ pub(crate) type FieldChange = (String, String, String);
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 pub(crate) struct Restarted {
     node: String,
-    pub(crate) epoch: u64,
-    pub(crate) details: Vec<(String, String)>,
     pub(crate) data: Vec<Update>,
+    /// Whether the data has all cells, and not only those of the figure.
+    #[serde(default, rename = "whole")]
+    is_whole: bool,
 }
 
 impl Code {
@@ -54,6 +55,14 @@ impl Code {
     /// Returns what a power loss after an event would leave of a node, if that was inspected.
     pub(crate) fn disk(&self, event: Place, node: &str) -> Option<&Restarted> {
         self.disks.get(&event)?.iter().find(|disk| disk.node == node)
+    }
+
+    pub(crate) fn whole_disk(&self, event: Place, node: &str) -> Option<&Restarted> {
+        self.disk(event, node).filter(|disk| disk.is_whole)
+    }
+
+    pub(crate) fn has_sources(&self) -> bool {
+        !self.sources.is_empty()
     }
 
     /// Returns the name and the `file:line` of each effect that an event has requested.

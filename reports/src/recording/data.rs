@@ -1,4 +1,4 @@
-//! The logs, keys and rings that nodes have shown, as a list of edits.
+//! The logs, keys, rings and votes that nodes have shown, as a list of edits.
 
 use std::collections::BTreeMap;
 
@@ -36,10 +36,18 @@ pub(crate) enum Edit {
         key: Name,
         cell: Option<Cell>,
     },
+    Pledge(Pledge, Option<Cell>),
     /// Invariant: an index into the rings.
     Ring(usize),
     /// The node's edits up to this event are durable.
     Synced(Place),
+}
+
+/// What a node grants to a candidate. The version of its cell is the candidate or the ballot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Pledge {
+    Vote,
+    Promise,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -92,6 +100,8 @@ impl ClusterData {
                 let (table, key) = (self.words.name(&table), self.words.name(&key));
                 return Some(Edit::Key { table, key, cell: self.cell(cell) });
             }
+            Update::Vote(cell) => return Some(Edit::Pledge(Pledge::Vote, self.cell(cell))),
+            Update::Promise(cell) => return Some(Edit::Pledge(Pledge::Promise, self.cell(cell))),
             Update::Ring(ring) => return (ring < self.rings.len()).then_some(Edit::Ring(ring)),
             Update::Synced(event) => return place(event).map(Edit::Synced),
             Update::EpochName(_) => {}
@@ -104,7 +114,7 @@ impl ClusterData {
         None
     }
 
-    fn cell(&mut self, cell: Option<view::Cell>) -> Option<Cell> {
+    pub(crate) fn cell(&mut self, cell: Option<view::Cell>) -> Option<Cell> {
         let view::Cell { epoch, version, value, is_decided, is_proposed, .. } = cell?;
         let version = version.map(|version| self.words.name(&version));
         Some(Cell { epoch, version, value: self.words.name(&value), is_decided, is_proposed })

@@ -26,8 +26,12 @@ impl Recording {
     /// then the earliest event that sent an equal message which has not arrived yet.
     pub fn origins(&self) -> Vec<Option<Origin>> {
         let asked = self.operations.iter().map(|of| (of.id.as_str(), of.from)).collect_map();
-        let released =
-            |event: &Event| event.cause.is_some_and(|cause| self.of_world(cause)) && !self.of_world_lane(event);
+        // Following the messages in flight parses every line, so a mere restart must not count.
+        let released = |event: &Event| {
+            event.cause.is_some_and(|cause| self.of_world(cause))
+                && !self.of_world_lane(event)
+                && arrival_key(&self.line(event), &self.lane(event.lane).name).is_some()
+        };
         let mut in_flight = self.events.iter().any(released).then(InFlight::default);
         let origin = |(place, event): (Place, &Event)| {
             let direct = self.sent(event);

@@ -315,6 +315,7 @@ impl Reader {
         (self.recording.faults, self.recording.down) = (faults, down);
         mark_involved(&mut self.recording.operations, &self.history);
         find_event(&mut self.recording);
+        stored::trace::add_pledges(&mut self.recording);
         super::commands::mark_failed(&mut self.recording);
         self.recording.sort_lanes();
         Ok(self.recording)

@@ -1,13 +1,39 @@
-//! The header and the footer of a trace.
+//! The header, the footer and the votes of a trace.
 
 use serde_json::Value;
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::facts::view::{Cell, Subject};
 
 use super::violation::upgrade_violation;
+use crate::recording::Recording;
+use crate::recording::data::{Edit, Pledge};
 use crate::results::checks::{Check, Stage};
 
 pub(crate) fn upgrade_footer(mut footer: Value) -> Value {
     footer.pointer_mut("/verdict/violation").into_iter().for_each(upgrade_violation);
     footer
+}
+
+/// A trace without source lines has the disputed votes or promises only in the nodes' details.
+pub(crate) fn add_pledges(recording: &mut Recording) {
+    let (pledge, name) = match recording.violation().and_then(|violation| violation.subject.as_ref()) {
+        _ if recording.code.has_sources() || recording.data.edits.is_empty() => return,
+        Some(Subject::Votes(_)) => (Pledge::Vote, "vote"),
+        Some(Subject::Promises(_)) => (Pledge::Promise, "promised"),
+        _ => return,
+    };
+    let [field, epoch_field] = [name, "epoch"].map(|name| recording.fields.find(name));
+    let mut states = vec![(0, "none"); recording.lanes.len()];
+    for changes in recording.changes.chunk_by(|one, other| one.event == other.event) {
+        let event = changes[0].event;
+        let (epoch, value) = &mut states[recording.events[event.0 as usize].lane.0 as usize];
+        let new = |field| changes.iter().find(|it| Some(it.field) == field).map(|it| recording.values.word(it.value));
+        *epoch = new(epoch_field).and_then(|epoch| epoch.parse().ok()).unwrap_or(*epoch);
+        *value = new(field).unwrap_or(value);
+        let cell = recording.data.cell((*value != "none").then(|| Cell::new(*epoch, "").version(value)));
+        recording.data.edits.push((event, Edit::Pledge(pledge, cell)));
+    }
+    recording.data.edits.compact_sort_by_key(|(event, _)| *event);
 }
 
 /// Returns the checks of a trace whose header lists only the `unchecked` ones.

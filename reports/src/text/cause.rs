@@ -33,10 +33,10 @@ pub fn causal_slice(recording: &Recording, columns: usize, style: Style) -> Stri
         let all = [&row.text].into_iter().chain(&row.effects).cloned().collect::<Vec<_>>().join("; ");
         match row.step {
             None => clipped(&all, room, CONTEXT_LINES),
-            Some(_) => [wrap_words(&all, room), code_lines(recording, row, (room, CODE_LINES), true, style)].concat(),
+            Some(_) => [wrap_words(&all, room), code_lines(recording, row, (room, CODE_LINES), style)].concat(),
         }
     };
-    let mut text = figure.map(|figure| super::figure::figure(&figure, columns, style) + "\n").unwrap_or_default();
+    let mut text = figure.map(|figure| super::figure::figure(&figure, columns, true, style) + "\n").unwrap_or_default();
     let shown = Vec::from_iter(lanes.iter().copied().enumerate());
     text += &draw(recording, &shown, &Vec::from_iter(&rows), (columns, style), &lines);
     let values = match (&summary.expected, &summary.actual) {

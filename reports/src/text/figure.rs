@@ -32,19 +32,41 @@ impl Line {
     }
 }
 
-pub(super) fn figure(figure: &Figure, columns: usize, style: Style) -> String {
+/// Returns the figure with only as many frames as fit side by side.
+pub(super) fn in_one_band(mut figure: Figure, columns: usize) -> Figure {
+    let count = |figure: &Figure| bands(figure, columns, true, Style::Plain).len();
+    while count(&figure) > 1 && figure.remove_a_frame() {}
+    figure
+}
+
+pub(super) fn figure(figure: &Figure, columns: usize, has_captions: bool, style: Style) -> String {
+    let columns = columns.min(MAX_WIDTH);
+    let mut text = bands(figure, columns, has_captions, style).join("\n") + if has_captions { "\n" } else { "" };
+    for (index, frame) in figure.frames.iter().enumerate().filter(|_| has_captions) {
+        let lines = wrap_words(&frame.sentence, columns.saturating_sub(4));
+        text += &format!("{} {}\n", style.paint(Tint::Strong, &letter(index)), lines.join("\n    "));
+    }
+    text + &String::from_iter(legend(figure, columns).iter().map(|line| style.paint(Tint::Faint, line) + "\n"))
+}
+
+/// Draws the frames, as many side by side as fit.
+fn bands(figure: &Figure, columns: usize, has_letters: bool, style: Style) -> Vec<String> {
     let columns = columns.min(MAX_WIDTH);
     let labels =
         Vec::from_iter(["", &figure.axis].into_iter().chain(figure.nodes.iter().map(String::as_str)).map(visible));
     let margin = labels.iter().map(|label| width(label)).max().unwrap_or(0) + 2;
-    let blocks = Vec::from_iter(figure.frames.iter().enumerate().map(|(index, it)| block(figure, index, it, style)));
+    let titled = |(index, frame): (usize, &Frame)| {
+        let name = if has_letters { letter(index) } else { "at".to_owned() };
+        block(figure, &format!("{name} {}", frame.time), frame, style)
+    };
+    let blocks = Vec::from_iter(figure.frames.iter().enumerate().map(titled));
     let block_width = |block: &[Line]| block.iter().map(|line| line.width).max().unwrap_or(0);
-    let (mut text, mut rest) = (String::new(), &blocks[..]);
+    let (mut bands, mut rest) = (Vec::new(), &blocks[..]);
     while !rest.is_empty() {
         let fits = |count: &usize| {
             rest[..*count].iter().map(|it| block_width(it) + GAP).sum::<usize>() + margin <= columns + GAP
         };
-        let most = (1..=rest.len()).take_while(fits).last().unwrap_or(1);
+        let (most, mut text) = ((1..=rest.len()).take_while(fits).last().unwrap_or(1), String::new());
         // Two bands of two frames are easier to compare than three frames and one.
         let (band, later) = rest.split_at(rest.len().div_ceil(rest.len().div_ceil(most)));
         for (row, label) in labels.iter().enumerate() {
@@ -57,14 +79,10 @@ pub(super) fn figure(figure: &Figure, columns: usize, style: Style) -> String {
             }
             text += &format!("{}\n", line.text.trim_end());
         }
-        text += "\n";
+        bands.push(text);
         rest = later;
     }
-    for (index, frame) in figure.frames.iter().enumerate() {
-        let lines = wrap_words(&frame.sentence, columns.saturating_sub(4));
-        text += &format!("{} {}\n", style.paint(Tint::Strong, &letter(index)), lines.join("\n    "));
-    }
-    text + &String::from_iter(legend(figure, columns).iter().map(|line| style.paint(Tint::Faint, line) + "\n"))
+    bands
 }
 
 fn letter(index: usize) -> String {
@@ -78,9 +96,9 @@ fn cell_text(cell: &Option<FigureCell>) -> String {
 }
 
 /// Returns the title, the headings and the rows of a frame.
-fn block(figure: &Figure, index: usize, frame: &Frame, style: Style) -> Vec<Line> {
+fn block(figure: &Figure, title: &str, frame: &Frame, style: Style) -> Vec<Line> {
     let mut lines = vec![Line::default(); 2 + frame.rows.len()];
-    lines[0].push(&format!("{} {}", letter(index), frame.time), Tint::Strong, style);
+    lines[0].push(title, Tint::Strong, style);
     let mut add_column = |texts: Vec<(String, Tint)>| {
         let start = lines[1..].iter().map(|line| line.width + usize::from(line.width > 0)).max().unwrap_or(0);
         for (line, (text, tint)) in lines[1..].iter_mut().zip(texts).filter(|(_, (text, _))| !text.is_empty()) {

@@ -5,10 +5,12 @@ use shaketable_sim::check::{Verdict, Violation};
 use shaketable_sim::result::Checkpoint;
 
 use super::columns::wrap_words;
+use super::figure::in_one_band;
 use super::lanes::{Bar, Lanes, lanes};
 use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
 use super::steps::{Brevity, steps};
+use crate::cause::figure::Figure;
 use crate::cause::{Explanation, Row, Weight, explain};
 use crate::recording::Recording;
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
@@ -27,7 +29,7 @@ pub fn replayed(
     is_full: bool,
     style: Style,
 ) -> String {
-    report(replayed, untested, summary.rows(if is_full { usize::MAX } else { TIMELINE }), true, style)
+    report(replayed, untested, summary.rows(if is_full { usize::MAX } else { TIMELINE }), Parts::Violation, style)
 }
 
 /// The most entries of the timeline of a pass, and of a violation, whose diagram has its faults.
@@ -35,7 +37,7 @@ const TIMELINE: usize = 24;
 const BRIEF_TIMELINE: usize = 3;
 
 /// The lines of a brief report, unless its steps need more.
-const HEIGHT: usize = 60;
+const HEIGHT: usize = 55;
 
 /// A violation on one screen: the failure, its key events, and the summary of the run.
 pub fn brief_replay(replayed: &Replayed, recording: &Recording, columns: usize, style: Style) -> Option<String> {
@@ -59,20 +61,25 @@ pub fn brief_replay(replayed: &Replayed, recording: &Recording, columns: usize, 
     let is_active = |lane| explanation.rows.iter().any(|row| row.step.is_some() && row.on.contains(&lane));
     let screen = |brevity: Brevity| {
         let figure = explanation.figure.as_ref().map(|figure| {
-            let figure = figure.without_bystanders(&|lane| brevity < Brevity::InvolvedNodes || is_active(lane));
-            super::figure::figure(&figure, columns, style) + "\n"
+            let figure = figure.without_bystanders(&|lane| brevity == Brevity::Full || is_active(lane));
+            let figure = if brevity < Brevity::OneBand { figure } else { in_one_band(figure, columns) };
+            // The frames of a stall have no steps.
+            let has_captions = brevity < Brevity::NoCaptions || explanation.summary.scope.is_some();
+            super::figure::figure(&figure, columns, has_captions, style) + "\n"
         });
         let summary = RunSummary::new(Some(recording), recording.availability.clone());
         let summary =
             if figure.is_none() && brevity == Brevity::Full { summary.rows(BRIEF_TIMELINE) } else { Vec::new() };
-        let rest = format!("{more}\n\n{}", report(replayed, None, summary, false, style));
+        let parts = if brevity == Brevity::Full { Parts::Run } else { Parts::Identity };
+        let rest = format!("{more}\n\n{}", report(replayed, None, summary, parts, style));
         let head =
             format!("{}\n{}{scope}", heading(violation, &explanation, brevity, style), figure.unwrap_or_default());
         let height = HEIGHT.saturating_sub(head.lines().count() + rest.lines().count());
         format!("{head}{}{rest}", steps(recording, &explanation, (brevity, height), (columns, style)))
     };
     let fitting = Brevity::ALL.into_iter().map(screen).find(|text| text.lines().count() <= HEIGHT);
-    fitting.or_else(|| Some(screen(Brevity::ShortSteps)))
+    // Steps lose their fields only if that makes them fit.
+    fitting.or_else(|| Some(screen(Brevity::NoCaptions)))
 }
 
 /// The violation, its cause if that is known, and its data.
@@ -88,32 +95,51 @@ fn heading(violation: &Violation, explanation: &Explanation, brevity: Brevity, s
     let key = explanation.rows.iter().filter(|row| row.weight >= least).max_by_key(|row| row.weight);
     let cause = summary.cause.as_ref().map(|step| ("cause", step));
     if let Some((label, (number, why))) = cause.or(key.and_then(|row| Some(("key event", row.step.as_ref()?)))) {
+        // Only its last sentence says why a deposed leader is wrong.
+        let is_brief = brevity > Brevity::Full && cause.is_none() && key.is_some_and(|row| row.weight == Weight::Stale);
+        let why = why.rsplit_once(". ").filter(|_| is_brief).map_or(why.as_str(), |(_, last)| last);
         head.line(label, &format!("step {number}: {}", visible(why)));
     }
-    if let Some(figure) = figure.filter(|it| summary.scope.is_none() && !(it.is_disputed && it.is_unanimous)) {
+    let is_told = |figure: &&Figure| {
+        if figure.is_disputed { !figure.is_unanimous && brevity < Brevity::KeyFields } else { brevity == Brevity::Full }
+    };
+    if let Some(figure) = figure.filter(|_| summary.scope.is_none()).filter(is_told) {
         head.line(if figure.is_disputed { "disputed" } else { "recent data" }, &visible(&figure.title));
     }
-    // The figure has the states of the nodes too.
-    let is_kept = |line: &&String| figure.is_none() || brevity == Brevity::Full || !line.starts_with("nodes: ");
+    // The steps have the earlier events too, and the figure the states of the nodes.
+    let is_repeated = |line: &str| line.starts_with("earlier, ") || figure.is_some() && line.starts_with("nodes: ");
+    let is_kept = |line: &&String| brevity == Brevity::Full || !is_repeated(line);
     head.lines("details", &Vec::from_iter(details.iter().filter(is_kept).cloned()));
     head.text()
+}
+
+/// How much a report has, each in addition to the previous.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Parts {
+    Identity,
+    Run,
+    Violation,
 }
 
 fn report(
     replayed: &Replayed,
     untested: Option<&Tested>,
     summary: Vec<(&str, Vec<String>)>,
-    has_violation: bool,
+    parts: Parts,
     style: Style,
 ) -> String {
     let mut block = Block::new(style);
     block.line("scenario", &replayed.scenario);
-    block.line("protocol", &replayed.protocol);
+    if parts != Parts::Identity {
+        block.line("protocol", &replayed.protocol);
+    }
     block.line("seed", &replayed.seed.to_string());
-    block.line("run", &format!("{} in {}", counted(replayed.events, "event"), replayed.end));
+    if parts != Parts::Identity {
+        block.line("run", &format!("{} in {}", counted(replayed.events, "event"), replayed.end));
+    }
     block.line("digest", &format!("{:016x}", replayed.digest));
     summary.iter().for_each(|(label, lines)| block.lines(label, lines));
-    if let (Verdict::Violation(violation), true) = (&replayed.verdict, has_violation) {
+    if let (Verdict::Violation(violation), Parts::Violation) = (&replayed.verdict, parts) {
         if violation.at > Instant::ZERO {
             block.line("detected at", &violation.at.to_string());
         }
@@ -131,7 +157,8 @@ fn report(
         return format!("{}\n{}", block.text(), result.text());
     }
     let (tint, text) = sentence(replayed);
-    format!("{}\n{}\n", block.text(), style.paint(tint, &text))
+    let gap = if parts == Parts::Identity { "" } else { "\n" };
+    format!("{}{gap}{}\n", block.text(), style.paint(tint, &text))
 }
 
 /// Introduces a long report of a violation with its decisive facts and its first faults.

@@ -49,7 +49,7 @@ use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::sweep::judge_pass;
 use crate::trace::trace_writer::TraceFile;
-use crate::trace::traced_run::{Source, inspections, record_for_page};
+use crate::trace::traced_run::{Keep, Source, inspections, record_cached};
 
 /// A timeline needs a recording, which takes too much time and memory for a longer passing run.
 const MAX_RECORDED_EVENTS: u64 = 300_000;
@@ -154,7 +154,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         violation.story.extend(subject.backtrace(&run));
     }
     if let Some(number) = args.step {
-        let traced = unlimited(record_for_page(Runner::UNLIMITED, subject, Seed(seed), tables));
+        let traced = unlimited(record_cached(Runner::UNLIMITED, subject, Seed(seed), Keep::AsTraced, tables));
         // The debugger's run would be that of the file, and not the equivalent one that was found.
         let is_repeatable = found.is_none() && !scenario.protocol.hosted;
         return match step::report(&traced.recording, number, is_repeatable, stdout_style(look.color)) {
@@ -185,8 +185,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let has_cause = matches!(&run.verdict, Verdict::Violation(violation) if violation.check != SEQUENCE);
     let told = has_cause && !to_stdout && !args.format.is_json();
     let lists_suspects = has_failed && args.format.is_json() && scenario.protocol.hosted;
+    let keep = if args.page.is_some() { Keep::ForPage } else { Keep::AsTraced };
     let recorded = (args.page.is_some() || told || lists_suspects || run.coverage.events <= MAX_RECORDED_EVENTS)
-        .then(|| unlimited(record_for_page(Runner::UNLIMITED, subject, Seed(seed), tables)));
+        .then(|| unlimited(record_cached(Runner::UNLIMITED, subject, Seed(seed), keep, tables)));
     if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
         let text = recorded.page();
         if let Err(error) = write_atomic(path, &text) {

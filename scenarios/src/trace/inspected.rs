@@ -1,4 +1,4 @@
-//! Repeats a failing run, to inspect the steps and the frames of its explanation.
+//! Repeats a run, to inspect the steps and the frames of its explanation.
 
 use shaketable_reports::recording::Recording;
 use shaketable_sim::base::rng::Seed;
@@ -7,9 +7,12 @@ use crate::debug::inspection::{Inspections, with_only_inspections};
 use crate::execution::run_once::Subject;
 
 /// Adds the changed fields of the steps, and the durable data of the frames. Returns the
-/// inspections, unless they change the run.
-pub(super) fn inspect(recording: &mut Recording, subject: Subject<'_>, seed: Seed) -> Inspections {
-    let inspections = recording.inspections();
+/// inspections, unless they change the run. A page needs the durable data after each sync too.
+pub(super) fn inspect(recording: &mut Recording, subject: Subject<'_>, seed: Seed, is_for_page: bool) -> Inspections {
+    let mut inspections = recording.inspections();
+    if is_for_page {
+        recording.add_disk_inspections(&mut inspections);
+    }
     if inspections.is_empty() {
         return inspections;
     }

@@ -67,6 +67,8 @@ impl TracedRun {
 pub(crate) enum Keep {
     All,
     /// Those that a page and a causal slice use. They take a bounded amount of memory.
+    AsTraced,
+    /// The same, and the durable data after each sync, which a trace file lacks.
     ForPage,
 }
 
@@ -160,15 +162,15 @@ pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> Trace
 fn record_with(subject: Subject<'_>, seed: Seed, keep: Keep, tables: &Tables) -> TracedRun {
     let mut run = record_lines(subject, seed, keep, tables, &|lines| run_lines(subject, seed, lines));
     if !subject.scenario.protocol.hosted {
-        super::inspected::inspect(&mut run.recording, subject, seed);
+        super::inspected::inspect(&mut run.recording, subject, seed, keep == Keep::ForPage);
     }
     run
 }
 
 /// Returns the inspections that the trace file of a failure needs, to explain as much as its run.
 pub(crate) fn inspections(subject: Subject<'_>, seed: Seed, tables: &Tables) -> Inspections {
-    let mut run = record_lines(subject, seed, Keep::ForPage, tables, &|lines| run_lines(subject, seed, lines));
-    super::inspected::inspect(&mut run.recording, subject, seed)
+    let mut run = record_lines(subject, seed, Keep::AsTraced, tables, &|lines| run_lines(subject, seed, lines));
+    super::inspected::inspect(&mut run.recording, subject, seed, false)
 }
 
 /// Records a run for its page. The trace of a failure of programs is usually in the cache.
@@ -178,16 +180,27 @@ pub(crate) fn record_for_page(
     seed: Seed,
     tables: &Tables,
 ) -> Result<TracedRun, Cancelled> {
+    record_cached(runner, subject, seed, Keep::ForPage, tables)
+}
+
+/// Records a run, or reads its trace from the cache.
+pub(crate) fn record_cached(
+    runner: Runner<'_>,
+    subject: Subject<'_>,
+    seed: Seed,
+    keep: Keep,
+    tables: &Tables,
+) -> Result<TracedRun, Cancelled> {
     match runner.trace(subject, seed)? {
         Some(Executed { outcome, trace: Some(events), .. }) => {
             let (header, footer) = (header(subject, seed), footer(subject, &outcome));
-            Ok(record_lines(subject, seed, Keep::ForPage, tables, &|lines| {
+            Ok(record_lines(subject, seed, keep, tables, &|lines| {
                 let mut all = [header.as_str(), &events, &footer].into_iter().flat_map(str::lines);
                 all.try_for_each(lines).expect("a trace is readable");
             }))
         }
         Some(_) if runner.is_over() => Err(Cancelled),
-        _ => Ok(record_with(subject, seed, Keep::ForPage, tables)),
+        _ => Ok(record_with(subject, seed, keep, tables)),
     }
 }
 

@@ -106,7 +106,7 @@ impl<'a> Checker<'a> {
         self.columns().any(|column| {
             let [old, new] = [event - 1, event].map(|at| self.trace.cell(node, column, at));
             let is_named = match column {
-                "vote" | "promised" | "ring" => true,
+                "vote" | "promise" | "ring" => true,
                 _ => clause.contains(&format!(" {} ", column.strip_prefix("key ").unwrap_or(column))),
             };
             let is_true = match verb {
@@ -138,6 +138,17 @@ impl<'a> Checker<'a> {
         if let Some(step) = after(sentence, "The crash in step ") {
             let loses = |crash: &Value| items(&crash["effects"]).any(|it| it["loses"] == node);
             self.claim("lost write", self.step(Some(step)).is_some_and(loses), event, &sentence);
+        }
+        if let Some(name) = sentence.strip_prefix("Its ").and_then(|rest| words(rest).next()) {
+            let is_receipt = |it: &Value| it["from"] == node && is_message(name, it) && it["id"].as_u64() > Some(event);
+            let is_true = match (sentence.split_once(" leads to "), after(sentence, " reaches ")) {
+                (Some((_, steps)), _) => {
+                    let mut numbers = words(steps).skip(1).filter(|word| *word != "and");
+                    numbers.all(|number| self.step(Some(number)).is_some_and(is_receipt))
+                }
+                (None, receiver) => trace.events.values().any(|it| is_receipt(it) && it["node"].as_str() == receiver),
+            };
+            self.claim("message", is_true, event, &sentence);
         }
         if !is_node(first) {
             return;
@@ -179,15 +190,9 @@ impl<'a> Checker<'a> {
             let is_from = !sentence.contains(" from n") || sentence.contains(&format!(" from {}", text(&line["from"])));
             self.claim("receipt", first == node && is_message(name, line) && is_from, event, &sentence);
         }
-        if let Some((name, step)) = after(predicate, "sends the ").zip(after(predicate, " receives in step ")) {
-            let is_it = |receipt: &Value| {
-                let is_receiver = sentence.contains(&format!("that {} receives", text(&receipt["node"])));
-                receipt["from"] == node
-                    && is_message(name, receipt)
-                    && is_receiver
-                    && receipt["id"].as_u64() > Some(event)
-            };
-            self.claim("message", self.step(Some(step)).is_some_and(is_it), event, &sentence);
+        if let Some(name) = after(predicate, ", on ").filter(|it| *it != "the" && line["kind"] == "message") {
+            let is_from = sentence.contains(&format!(" from {}", text(&line["from"])));
+            self.claim("occasion", is_message(name, line) && is_from, event, &sentence);
         }
         if let Some(name) =
             after(predicate, "sends ").filter(|it| predicate.contains(" before it has synced") && *it != "its")
@@ -260,7 +265,7 @@ impl<'a> Checker<'a> {
                 && drawn["committed"] == cell["committed"]
                 && label.ends_with('?') == (cell["proposed"] == true);
             self.claim("cell", is_true, event, &what);
-            if is_inspected && !label.ends_with('?') && !["commit", "last"].contains(&column) {
+            if is_inspected && !label.ends_with('?') && !["commit ", "last "].iter().any(|it| column.starts_with(it)) {
                 let survives = self.survives(node, column, event);
                 survives.into_iter().for_each(|it| self.claim("sync", drawn["unsynced"] != it, event, &what));
             }
@@ -282,7 +287,6 @@ impl<'a> Checker<'a> {
         let [before, last, after] = [event, boot - 1, *boot].map(|at| content(self.trace.cell(node, column, at)));
         // Without a delay, a sync leaves no trace.
         let takes_time = events.values().any(|line| line["kind"] == "synced");
-        (loses_all && is_unchanged && takes_time && !is_damaged && before == last && column != "promised")
-            .then_some(before == after)
+        (loses_all && is_unchanged && takes_time && !is_damaged && before == last).then_some(before == after)
     }
 }

@@ -29,6 +29,8 @@ fn apply(line: &Value, cells: &mut Cells, commits: &mut BTreeMap<String, u64>, r
     for update in items(&line["data"]) {
         if let Some([log, first, last, commit]) = update["bounds"].as_array().map(Vec::as_slice) {
             let [first, last, commit] = [first, last, commit].map(|number| number.as_u64().expect("a number"));
+            let counters = [("commit", commit), ("last", last)];
+            changes.extend(counters.map(|(name, index)| (format!("{name} {}", text(log)), json!({ "epoch": index }))));
             let before = commits.insert(text(log).to_owned(), commit).unwrap_or(0);
             for (column, cell) in cells.iter().filter(|(_, cell)| !cell.is_null()) {
                 match index_of(column, text(log)) {
@@ -46,13 +48,11 @@ fn apply(line: &Value, cells: &mut Cells, commits: &mut BTreeMap<String, u64>, r
         } else if let Some(ring) = update["ring"].as_u64() {
             changes.push(("ring".to_owned(), json!({ "version": rings[ring as usize]["version"], "value": "" })));
         }
+        changes.extend(["vote", "promise"].iter().filter_map(|it| Some((it.to_string(), update.get(it)?.clone()))));
         rings.extend(update.get("new-ring").cloned());
     }
-    let fields = [&line["now"], &line["details"]].into_iter().filter_map(Value::as_object).flatten();
-    for (name, value) in fields {
-        let cell =
-            json!({ "epoch": line["now"]["epoch"], "version": value.to_string().trim_matches('"'), "value": "" });
-        changes.push((name.clone(), if *value == "none" { Value::Null } else { cell }));
+    if let Some(role) = line["now"].get("role") {
+        changes.push(("role".to_owned(), json!({ "epoch": line["now"]["epoch"], "version": role })));
     }
     for (column, cell) in &mut changes {
         let is_committed = commits.iter().any(|(log, commit)| index_of(column, log).is_some_and(|it| it <= *commit));

@@ -97,7 +97,8 @@ fn the_checker_notices_a_false_cell_and_a_false_sentence() {
         ("\"committed\":true", "\"committed\":false"),
         ("n2 stores it too", "n4 stores it too"),
         ("index 2 of term 2 (no-op)", "index 2 of term 4 (no-op)"),
-        ("sends the Appended", "sends the Vote"),
+        ("Its Appended leads", "Its Vote leads"),
+        ("on Appended", "on Vote"),
     ];
     for (old, new) in edits {
         let (mut claims, edited) = (Claims::default(), result.replace(old, new).parse::<Value>().expect("JSON"));

@@ -28,45 +28,49 @@ struct Compound<'a> {
     items: Vec<&'a str>,
 }
 
-/// Splits a text at each `separator` outside of brackets and strings. Returns `None` if its
-/// brackets are not balanced.
-fn split<'a>(text: &'a str, separator: &str) -> Option<Vec<&'a str>> {
-    let (mut parts, mut start, mut depth, mut is_quoted, mut is_escaped) = (Vec::new(), 0, 0_usize, false, false);
-    for (at, byte) in text.bytes().enumerate() {
+/// Splits a text at the first `separator` outside of brackets and strings, which a space follows.
+/// Without one, the second part is empty. Returns `None` if the first one is not balanced.
+fn split_once(text: &str, separator: u8) -> Option<(&str, &str)> {
+    let (bytes, mut at, mut depth) = (text.as_bytes(), 0, 0_usize);
+    while let Some(&byte) = bytes.get(at) {
         match byte {
-            _ if is_escaped => is_escaped = false,
-            b'\\' if is_quoted => is_escaped = true,
-            b'"' => is_quoted = !is_quoted,
-            _ if is_quoted => {}
+            b'"' => loop {
+                at += 1;
+                match bytes.get(at)? {
+                    b'\\' => at += 1,
+                    b'"' => break,
+                    _ => {}
+                }
+            },
             b'(' | b'[' | b'{' => depth += 1,
             b')' | b']' | b'}' => depth = depth.checked_sub(1)?,
-            _ if depth == 0 && text.as_bytes()[at..].starts_with(separator.as_bytes()) => {
-                parts.push(&text[start..at]);
-                start = at + separator.len();
+            b' ' if depth == 0 && at > 0 && bytes[at - 1] == separator => {
+                return Some((&text[..at - 1], &text[at + 1..]));
             }
             _ => {}
         }
+        at += 1;
     }
-    parts.extend(Some(&text[start..]).filter(|last| !last.is_empty()));
-    (depth == 0).then_some(parts)
+    (depth == 0).then_some((text, ""))
 }
 
 impl<'a> Compound<'a> {
     fn parse(text: &'a str) -> Option<Compound<'a>> {
         let (name, rest) = text.split_at(text.find(['(', '[', '{', '"'])?);
         let brackets = [('(', ')'), ('[', ']'), ('{', '}')].into_iter().find(|(open, _)| rest.starts_with(*open))?;
-        let mut items = split(rest[1..].strip_suffix(brackets.1)?.trim(), ", ")?;
-        items.retain(|item| *item != "..");
+        let (mut items, mut rest) = (Vec::new(), rest[1..].strip_suffix(brackets.1)?.trim());
+        while !rest.is_empty() {
+            let (item, later) = split_once(rest, b',')?;
+            items.extend(Some(item).filter(|item| *item != ".."));
+            rest = later;
+        }
         Some(Compound { name: name.trim_end(), brackets, items })
     }
 
     /// Returns the fields of a struct, or the entries of a map.
     fn entries(&self) -> Option<Vec<(&'a str, &'a str)>> {
-        let entry = |item: &&'a str| {
-            let key = *split(item, ": ")?.first()?;
-            Some((key, item.get(key.len() + 2..)?))
-        };
-        self.items.iter().map(entry).collect::<Option<_>>().filter(|_| self.brackets.0 == '{')
+        let entry = |item: &&'a str| split_once(item, b':').filter(|(_, value)| !value.is_empty());
+        (self.brackets.0 == '{').then(|| self.items.iter().map(entry).collect())?
     }
 
     /// Writes the items without the first `before` and the last `after` ones.

@@ -242,9 +242,8 @@ impl Recorder {
             return;
         }
         let NodeState { now, details, epoch_name, show } = state;
-        // The same vote in a later epoch is a new vote.
         let has_new_details = self.details.get(&node).is_none_or(|old| (old.0, &old.1) != (now.epoch, &details));
-        let updates = self.data.record((node, self.id, self.cause), (disk, has_new_details), epoch_name, show);
+        let updates = self.data.record((node, self.id, self.cause), disk, epoch_name, show);
         if self.line.get("data").is_some() {
             updates.iter().for_each(|update| self.add_to("data", update));
         } else if !updates.is_empty() {

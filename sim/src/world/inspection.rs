@@ -20,6 +20,8 @@ pub struct Inspection {
     pub disks: Vec<NodeId>,
     /// The entries and rows that this list keeps, such as `index 2` and `key k1`.
     pub cells: Vec<String>,
+    /// Whether it keeps all others too.
+    pub has_all_cells: bool,
     /// Whether the event runs without the planted bug, if the protocol has a switch for it. This
     /// changes the run, and shows whether the step is faulty.
     pub is_without_bug: bool,
@@ -35,9 +37,10 @@ pub(crate) struct BugSwitch<N: Node> {
 #[derive(Serialize)]
 pub(super) struct Restarted {
     pub(super) node: NodeId,
-    pub(super) epoch: u64,
-    pub(super) details: Vec<(&'static str, String)>,
     pub(super) data: Vec<Update>,
+    /// Whether the data has all cells.
+    #[serde(rename = "whole", skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_whole: bool,
 }
 
 /// The part of an inspection that needs the protocol's types.
@@ -71,7 +74,8 @@ impl Core<'_> {
         let texts = before.zip(node.and_then(|node| inspector.debug_text(node)));
         let disks = inspection.disks.iter().filter(|node| node.index() < nodes);
         let mut disks = Vec::from_iter(disks.filter_map(|node| inspector.restarted(self, *node)));
-        for disk in &mut disks {
+        for disk in disks.iter_mut().filter(|_| !inspection.has_all_cells) {
+            disk.is_whole = false;
             disk.data.retain(|update| match update {
                 Update::Entry(log, index, _) => inspection.cells.contains(&format!("{log} {index}")),
                 Update::Key(table, key, _) => inspection.cells.contains(&format!("{table} {key}")),

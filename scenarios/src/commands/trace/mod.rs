@@ -203,7 +203,7 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
             }
         };
     }
-    let keep = if args.format == Shape::Page || args.requests { Keep::ForPage } else { Keep::All };
+    let keep = if args.format == Shape::Page || args.requests { Keep::AsTraced } else { Keep::All };
     let found = source
         .and_then(|source| source.record(keep, tables))
         .and_then(|run| Ok((filter(&run.recording, args)?, selection(&run.recording.traffic, args)?, run)));

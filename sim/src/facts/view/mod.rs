@@ -114,6 +114,10 @@ pub enum Update {
     Entry(String, u64, Option<Cell>),
     /// A table, a key and its value.
     Key(String, String, Option<Cell>),
+    /// The node's vote, whose version is the candidate.
+    Vote(Option<Cell>),
+    /// The node's promise, whose version is the ballot.
+    Promise(Option<Cell>),
     /// A ring that no node has shown before. Rings are numbered from 0 in this order.
     NewRing(Ring),
     /// The number of the node's ring.
@@ -126,9 +130,9 @@ pub enum Update {
 
 /// Receives the data of one node. Data stays until the node changes it or restarts.
 ///
-/// [`Node::show`](crate::node::Node::show) describes a node's data in three shapes: logs, tables of
-/// keys, and a ring. It is called after each event of a traced run, and never in a sweep. The trace
-/// records only the changes, and the simulator adds when they became durable.
+/// [`Node::show`](crate::node::Node::show) describes a node's data as logs, tables of keys, a ring,
+/// and a vote or a promise. It is called after each event of a traced run, and never in a sweep.
+/// The trace records only the changes, and the simulator adds when they became durable.
 ///
 /// ```
 /// use shaketable_sim::facts::view::{Cell, View};
@@ -219,6 +223,22 @@ impl View<'_> {
         if self.node.set_key(&table, &key, cell.as_ref()) {
             self.rings.touch(&key);
             self.updates.push(Update::Key(table, key, cell));
+        }
+    }
+
+    /// Shows the candidate for which the node has voted in an epoch. A group shows none.
+    pub fn vote(&mut self, epoch: u64, candidate: Option<NodeId>) {
+        let cell = candidate.map(|candidate| Cell::new(epoch, "").version(candidate));
+        if self.prefix.is_empty() && self.node.set_vote(cell.as_ref()) {
+            self.updates.push(Update::Vote(cell));
+        }
+    }
+
+    /// Shows the ballot that the node has promised, with its round. A group shows none.
+    pub fn promise(&mut self, round: u64, ballot: Option<impl Display>) {
+        let cell = ballot.map(|ballot| Cell::new(round, "").version(ballot));
+        if self.prefix.is_empty() && self.node.set_promise(cell.as_ref()) {
+            self.updates.push(Update::Promise(cell));
         }
     }
 

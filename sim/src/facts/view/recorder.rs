@@ -31,6 +31,8 @@ pub(super) struct NodeData {
     logs: Map<String, Log>,
     tables: Map<String, Table>,
     ring: Option<usize>,
+    vote: Option<u64>,
+    promise: Option<u64>,
     /// The length of each list of changes after the previous event.
     lists: Vec<usize>,
     /// Whether the node has shown its data since it started.
@@ -64,20 +66,23 @@ struct Table {
 }
 
 impl DataRecorder {
-    /// Returns the changes of a node's data in an event. `has_changed` says whether any of its
-    /// details has, such as a vote.
+    /// Returns the changes of a node's data in an event.
     pub(crate) fn record(
         &mut self,
         (id, event, cause): (NodeId, u64, Option<u64>),
-        (disk, has_changed): (DiskPosition, bool),
+        disk: DiskPosition,
         epoch_name: &str,
         show: &dyn Fn(&mut View<'_>),
     ) -> Vec<Update> {
         let mut updates = self.shown(id, show);
         let node = self.nodes.get_or_default(id);
-        let is_stored = |update: &Update| matches!(update, Update::Entry(..) | Update::Key(..) | Update::Ring(_));
-        let has_data = !node.logs.is_empty() || !node.tables.is_empty() || node.ring.is_some();
-        if has_data && (has_changed || updates.iter().any(is_stored)) {
+        let is_stored = |update: &Update| {
+            matches!(
+                update,
+                Update::Entry(..) | Update::Key(..) | Update::Ring(_) | Update::Vote(_) | Update::Promise(_)
+            )
+        };
+        if updates.iter().any(is_stored) {
             node.note_change(event, cause, disk);
             node.has_written_ahead = false;
         } else if node.written != Some(disk.written) {
@@ -191,6 +196,14 @@ impl NodeData {
             None => table.rows.remove(key),
         };
         old.or(table.expired.remove(key)) != new
+    }
+
+    pub(super) fn set_vote(&mut self, cell: Option<&Cell>) -> bool {
+        mem::replace(&mut self.vote, cell.map(digest_of)) != self.vote
+    }
+
+    pub(super) fn set_promise(&mut self, cell: Option<&Cell>) -> bool {
+        mem::replace(&mut self.promise, cell.map(digest_of)) != self.promise
     }
 
     pub(super) fn set_ring(&mut self, number: usize) -> bool {

@@ -15,11 +15,11 @@ pub enum Subject {
     Slot(u64),
     /// The rows with this key in the nodes' [tables](super::View::table).
     Key(String),
-    /// The votes in an epoch: the [detail](crate::node::Node::details) `vote` of each node.
+    /// The [votes](super::View::vote) in an epoch, or the promises if the nodes show those instead.
     Votes(u64),
-    /// The promises for an epoch: the detail `promised` of each node.
+    /// The [promises](super::View::promise) for a round.
     Promises(u64),
-    /// The progress of the node with this name, in a violation of liveness.
+    /// The progress of the node with this name, or its authority to answer.
     Node(String),
 }
 

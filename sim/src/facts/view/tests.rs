@@ -7,7 +7,7 @@ const NODE: NodeId = NodeId::at(0);
 /// Shows data in an event, after which the disk has these written and durable positions.
 fn record(recorder: &mut DataRecorder, event: u64, disk: (u64, u64), show: impl Fn(&mut View<'_>)) -> Vec<Update> {
     let disk = DiskPosition { written: disk.0, durable: disk.1 };
-    recorder.record((NODE, event, None), (disk, false), "epoch", &show)
+    recorder.record((NODE, event, None), disk, "epoch", &show)
 }
 
 fn log(terms: &[u64]) -> impl Fn(&mut View<'_>) {
@@ -131,15 +131,15 @@ fn a_change_that_has_waited_for_a_sync_is_durable() {
     record(recorder, 1, (0, 0), log(&[]));
     record(recorder, 2, (1, 0), log(&[]));
     recorder.synced((NODE, 3), disk);
-    let updates = recorder.record((NODE, 4, Some(3)), (disk, false), "epoch", &log(&[1]));
+    let updates = recorder.record((NODE, 4, Some(3)), disk, "epoch", &log(&[1]));
     assert_eq!(updates.last(), Some(&Update::Synced(4)));
-    let updates = recorder.record((NODE, 5, Some(4)), (disk, false), "epoch", &log(&[1, 1]));
+    let updates = recorder.record((NODE, 5, Some(4)), disk, "epoch", &log(&[1, 1]));
     assert_eq!(updates.last(), Some(&entry(2, 1)));
 
     let disk = DiskPosition { written: 2, durable: 2 };
     record(recorder, 6, (2, 1), log(&[1, 1, 1]));
     recorder.synced((NODE, 7), disk);
-    let updates = recorder.record((NODE, 8, Some(7)), (disk, false), "epoch", &log(&[1, 1, 1, 1]));
+    let updates = recorder.record((NODE, 8, Some(7)), disk, "epoch", &log(&[1, 1, 1, 1]));
     assert_eq!(updates.last(), Some(&entry(4, 1)), "the write belongs to the change of event 6");
 }
 
@@ -184,4 +184,16 @@ fn long_values_stay_distinct() {
     let cell = |last: char| Cell::new(0, format!("{}{last}", "é".repeat(500)));
     assert_ne!(cell('a'), cell('b'));
     assert!(cell('a').value.chars().count() < MAX_VALUE + 10);
+}
+
+#[test]
+fn a_vote_is_recorded_when_it_or_its_epoch_changes() {
+    let recorder = &mut DataRecorder::default();
+    let vote = |epoch| Update::Vote(Some(Cell::new(epoch, "").version(NODE)));
+    assert_eq!(record(recorder, 1, (0, 0), |view| view.vote(0, None)), []);
+    assert_eq!(record(recorder, 2, (1, 0), |view| view.vote(1, Some(NODE))), [vote(1)]);
+    assert_eq!(record(recorder, 3, (1, 0), |view| view.vote(1, Some(NODE))), []);
+    assert_eq!(record(recorder, 4, (2, 0), |view| view.vote(2, Some(NODE))), [vote(2)]);
+    assert_eq!(record(recorder, 5, (3, 0), |view| view.vote(3, None)), [Update::Vote(None)]);
+    assert_eq!(record(recorder, 6, (3, 0), |view| view.group("group 1", |view| view.vote(3, Some(NODE)))), []);
 }

@@ -63,7 +63,7 @@ impl<N: Node> Inspector for Typed<'_, N> {
                 state.on_timer(timer, &mut Ctx::new(node, nodes, now, &mut rng, &mut effects).with_clock(clock));
                 data.extend(recorder.shown(node, &|view| state.show(view)));
             }
-            Restarted { node, epoch: state.observe().epoch, details: state.details(), data }
+            Restarted { node, data, is_whole: true }
         };
         panic::catch_unwind(AssertUnwindSafe(start)).ok()
     }

@@ -1,0 +1,131 @@
+//! The cells that a power loss would take from a node, for the Cluster tab.
+//!
+//! Only a restarted copy of the node shows that. A restart costs as much as the node has data, so a
+//! long run is inspected only before its violation, or around its first fault.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::facts::view::{self, Update};
+use shaketable_sim::world::inspection::Inspection;
+
+use crate::recording::code::Restarted;
+use crate::recording::data::{Cell, ClusterData, Edit};
+use crate::recording::{LaneAt, LaneKind, Name, Place, Recording};
+
+/// The most work of all restarts of a run, each counted by the earlier edits of its node.
+const BUDGET: usize = 150_000;
+
+/// An event after which the durable data of a node may differ.
+struct Checkpoint {
+    event: Place,
+    lane: LaneAt,
+    cost: usize,
+}
+
+/// A log with an index, or a table with the number of a key.
+type Position = (Name, u64);
+
+fn checkpoints(recording: &Recording) -> Vec<Checkpoint> {
+    let (mut all, mut costs) = (Vec::new(), vec![0; recording.lanes.len()]);
+    let (mut edits, mut faults) = (recording.data.edits.iter().peekable(), recording.faults.iter().peekable());
+    for (place, event) in recording.placed() {
+        let mut is_synced = matches!(recording.kinds.word(event.kind), "synced" | "boot");
+        while let Some((_, edit)) = edits.next_if(|(edited, _)| *edited == place) {
+            is_synced |= matches!(edit, Edit::Synced(_));
+            costs[event.lane.0 as usize] += usize::from(matches!(edit, Edit::Entry { .. } | Edit::Key { .. }));
+        }
+        let targets = faults.next_if(|band| band.event == place).into_iter().flat_map(|band| band.on.iter().copied());
+        let lanes = targets.chain(is_synced.then_some(event.lane));
+        let nodes = lanes.filter(|lane| recording.lane(*lane).kind == LaneKind::Node);
+        all.extend(nodes.map(|lane| Checkpoint { event: place, lane, cost: 1 + costs[lane.0 as usize] }));
+    }
+    all
+}
+
+impl Recording {
+    /// Adds the inspections that let a page show which cells are synced.
+    pub fn add_disk_inspections(&self, wanted: &mut BTreeMap<u64, Inspection>) {
+        let all = if self.data.edits.is_empty() { Vec::new() } else { checkpoints(self) };
+        let shown = self.violation().and_then(|violation| violation.event);
+        let focus = shown.or(self.faults.first().map(|band| band.event)).unwrap_or(Place(u32::MAX));
+        let focus = all.partition_point(|checkpoint| checkpoint.event <= focus);
+        let mut nearest = Vec::from_iter(0..all.len());
+        nearest.compact_sort_by_key(|index| index.abs_diff(focus));
+        let mut spent = 0;
+        for Checkpoint { event, lane, cost } in nearest.into_iter().map(|index| &all[index]) {
+            spent += cost;
+            if spent > BUDGET {
+                break;
+            }
+            let inspection = wanted.entry(self.event(*event).number).or_default();
+            inspection.disks.extend(self.lane(*lane).name.parse().ok().filter(|it| !inspection.disks.contains(it)));
+            inspection.has_all_cells = true;
+        }
+    }
+}
+
+/// Returns `[event, lane, lost]` for each checkpoint that changes what is known of a node. `lost`
+/// lists the positions of the cells that a power loss would take, or is null if they are unknown.
+pub(super) fn disks(recording: &Recording) -> Value {
+    let (data, mut rows) = (&recording.data, Vec::new());
+    let mut cells = vec![BTreeMap::<Position, Cell>::new(); recording.lanes.len()];
+    let (mut edits, mut known) = (data.edits.iter().peekable(), BTreeSet::new());
+    for Checkpoint { event, lane, .. } in checkpoints(recording) {
+        while let Some((edited, edit)) = edits.next_if(|(edited, _)| *edited <= event) {
+            apply(&mut cells[recording.event(*edited).lane.0 as usize], *edit);
+        }
+        match recording.code.whole_disk(event, &recording.lane(lane).name) {
+            Some(disk) => {
+                known.insert(lane);
+                rows.push(json!([event.0, lane.0, lost(data, &cells[lane.0 as usize], disk)]));
+            }
+            None => rows.extend(known.remove(&lane).then(|| json!([event.0, lane.0, null]))),
+        }
+    }
+    rows.into()
+}
+
+fn apply(cells: &mut BTreeMap<Position, Cell>, edit: Edit) {
+    let (position, cell) = match edit {
+        Edit::Entry { log, index, cell } => ((log, index), cell),
+        Edit::Key { table, key, cell } => ((table, key.0.into()), cell),
+        Edit::Bounds { log, first, last, .. } => {
+            let outside =
+                cells.range((log, 0)..(log, first)).chain(cells.range((log, last.saturating_add(1))..=(log, u64::MAX)));
+            for position in Vec::from_iter(outside.map(|(position, _)| *position)) {
+                cells.remove(&position);
+            }
+            return;
+        }
+        _ => return,
+    };
+    match cell {
+        Some(cell) => cells.insert(position, cell),
+        None => cells.remove(&position),
+    };
+}
+
+fn lost(data: &ClusterData, cells: &BTreeMap<Position, Cell>, disk: &Restarted) -> Vec<(u32, u64)> {
+    let (mut kept, mut bounds) = (BTreeMap::<(&str, u64), &Option<view::Cell>>::new(), BTreeMap::new());
+    for update in &disk.data {
+        match update {
+            Update::Entry(log, index, cell) => drop(kept.insert((log, *index), cell)),
+            Update::Key(table, key, cell) => {
+                kept.extend(data.words.find(key).map(|key| ((&**table, key.0.into()), cell)))
+            }
+            Update::Bounds(log, first, last, _) => drop(bounds.insert(log.as_str(), *first..=*last)),
+            _ => {}
+        }
+    }
+    let word = |name: Name| data.words.word(name);
+    let survives = |&(name, at): &Position, cell: &Cell| match bounds.get(word(name)) {
+        Some(indexes) if !indexes.contains(&at) => at < *indexes.start(),
+        _ => kept.get(&(word(name), at)).and_then(|kept| kept.as_ref()).is_some_and(|kept| {
+            (kept.epoch, kept.version.as_deref(), &*kept.value)
+                == (cell.epoch, cell.version.map(word), word(cell.value))
+        }),
+    };
+    cells.iter().filter(|(position, cell)| !survives(position, cell)).map(|((name, at), _)| (name.0, *at)).collect()
+}
