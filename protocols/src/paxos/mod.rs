@@ -326,6 +326,7 @@ impl<S: Spec> Node for Paxos<S> {
     fn show(&self, view: &mut View<'_>) {
         view.declared_log(self, self.observe());
         self.show_proposals(view);
+        view.promise(self.promised.round.get(), Some(self.promised).filter(|it| *it != Ballot::BOTTOM));
     }
 }
 

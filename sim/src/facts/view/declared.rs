@@ -5,8 +5,9 @@ use crate::facts::Observation;
 use crate::facts::log::Log;
 
 impl View<'_> {
-    /// Shows a [declared log](crate::node::Node::LOG), as [`Node::show`](crate::node::Node::show)
-    /// does by default. `now` is the node's present [observation](crate::node::Node::observe).
+    /// Shows a [declared log](crate::node::Node::LOG) and its vote, as
+    /// [`Node::show`](crate::node::Node::show) does by default. `now` is the node's present
+    /// [observation](crate::node::Node::observe).
     pub fn declared_log(&mut self, log: &dyn Log, now: Observation) {
         let (name, (first, last)) = (if log.has_slots() { "slot" } else { "index" }, log.indexes().into_inner());
         let qualified = self.qualified(name);
@@ -23,5 +24,6 @@ impl View<'_> {
         // Any entry that was not committed may have changed, not only those at the end.
         let edited = open.max(*changed.start())..=(*changed.end()).min(known).min(last);
         edited.chain(open.max(known + 1)..=last).for_each(|index| self.entry(name, index, log.cell(index)));
+        self.vote(now.epoch, log.vote());
     }
 }

@@ -226,7 +226,7 @@ impl View<'_> {
         }
     }
 
-    /// Shows the candidate for which the node has voted in an epoch. A group shows none.
+    /// Shows the vote of a node without a declared log. A group shows none.
     pub fn vote(&mut self, epoch: u64, candidate: Option<NodeId>) {
         let cell = candidate.map(|candidate| Cell::new(epoch, "").version(candidate));
         if self.prefix.is_empty() && self.node.set_vote(cell.as_ref()) {

@@ -59,8 +59,6 @@ pub(super) struct Step<'a> {
     pub(super) writes: bool,
     pub(super) compacts: bool,
     pub(super) rejects: bool,
-    /// Returns the names of the node's details.
-    pub(super) details: &'a dyn Fn() -> Vec<&'static str>,
 }
 
 /// The state of all rules in a run.

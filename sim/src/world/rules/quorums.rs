@@ -7,7 +7,7 @@
 use std::borrow::Borrow;
 
 use super::messages::Heard;
-use super::{Rules, Step, position, violation};
+use super::{Rules, Step, violation};
 use crate::base::id::NodeId;
 use crate::base::time::Instant;
 use crate::check::invariant::{InvariantViolation, NodeEvent};
@@ -157,18 +157,13 @@ impl Rules {
             return;
         }
         let (demand, name) = (Demand::Vote { epoch }, self.epoch_name);
-        let subject = || match (step.details)() {
-            details if details.contains(&"vote") => Subject::Votes(epoch),
-            details if details.contains(&"promised") => Subject::Promises(epoch),
-            _ => position(step.log, (*step.log.indexes().end()).max(1)),
-        };
         let action = format!("{node} becomes leader of {name} {epoch}");
         if !self.has_quorum(step, Purpose::Elect, demand) {
-            let violation = self.lack_of_quorum(Rule::ElectionQuorum, step, &action, demand, subject());
+            let violation = self.lack_of_quorum(Rule::ElectionQuorum, step, &action, demand, Subject::Votes(epoch));
             self.report(violation);
         } else if !self.meets(node, node, demand) {
             let story = format!("{action} before it has synced that {name}, so it could lead it again after a crash");
-            self.report(violation(Rule::ElectionQuorum, story, subject()));
+            self.report(violation(Rule::ElectionQuorum, story, Subject::Votes(epoch)));
         }
     }
 
@@ -184,7 +179,7 @@ impl Rules {
         let demand = Demand::AfterTime { epoch, clock: begin };
         if step.is.role == Role::Leader && end > clock.read(core.now) && !self.has_quorum(step, Purpose::Read, demand) {
             let action = format!("{node} takes a lease of at most {length} until {until} on its clock");
-            let subject = position(step.log, self.commit.max(1));
+            let subject = Subject::Node(node.to_string());
             let violation = self.lack_of_quorum(Rule::LeaseQuorum, step, &action, demand, subject);
             self.report(violation);
         }

@@ -10,6 +10,7 @@ use crate::base::sorted::Map;
 use crate::check::rules::Rule;
 use crate::facts::Role;
 use crate::facts::log::Purpose;
+use crate::facts::view::Subject;
 use crate::result::remark::{Remark, RemarkClass};
 use crate::world::Core;
 
@@ -187,7 +188,7 @@ impl Rules {
         }
         Rules::query(&self.replicas, step.log, Purpose::Read, &mut self.sets);
         let action = format!("{node} answers the read {op}{}", self.in_epoch(epoch));
-        let subject = position(step.log, self.commit.max(1));
+        let subject = Subject::Node(node.to_string());
         let mut violation = self.lack_of_quorum(Rule::ReadQuorum, step, &action, demand, subject).about(op);
         if !core.traits.is_built_in && !core.traits.is_adapter {
             violation.story += LEASE_HELP;

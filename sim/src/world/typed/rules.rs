@@ -81,8 +81,7 @@ impl<N: Node> Typed<'_, N> {
             return false;
         }
         let changed = *changed.start()..changed.end().saturating_add(1);
-        let details = &|| state.details().into_iter().map(|(name, _)| name).collect();
-        check_changes(rules, core, state, &Step { node, log, is, changed, writes, compacts, rejects, details })
+        check_changes(rules, core, state, &Step { node, log, is, changed, writes, compacts, rejects })
     }
 
     /// Ends the run if a step has broken a rule. A violation of the protocol's own invariants comes
