@@ -13,6 +13,7 @@ mod check {
 
 #[path = "consistency/quick.rs"]
 mod consistency;
+mod driver;
 #[path = "linearizability/quick.rs"]
 mod linearizability;
 mod own_protocol;
