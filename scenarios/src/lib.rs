@@ -122,9 +122,9 @@
 //!
 //! # Compatibility
 //!
-//! This crate is the only public API; the crates that it depends on are internal. Types can gain
-//! fields and variants. Complete a struct with `..Default::default()` if it has a default, and give
-//! a `match` a wildcard arm.
+//! This crate and `shaketable-server`, which runs a node for real, are the only public APIs. Types
+//! can gain fields and variants. Complete a struct with `..Default::default()` if it has a default,
+//! and give a `match` a wildcard arm.
 
 // Only this crate uses the file system, the environment and the wall clock.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]

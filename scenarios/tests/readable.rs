@@ -169,6 +169,7 @@ fn circles(crate_name: &str) -> Vec<Vec<String>> {
 fn few_files_import_each_other_in_a_circle() {
     for (crate_name, most) in [
         ("sim", 14),
+        ("sim/crates/server", 0),
         ("protocols", 0),
         ("reports", 4),
         ("scenarios", 2),

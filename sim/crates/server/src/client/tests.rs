@@ -1,0 +1,108 @@
+use std::net::TcpStream;
+
+use shaketable_sim::spec::counter::{Counter, Ret};
+
+use super::*;
+use crate::server::testing::{Cluster, N1, N2, POSTPONED, Raw, add};
+
+fn connect(cluster: &Cluster) -> Client<Counter> {
+    let recording = Recording::open(&cluster.directory.path().join("history"), None).unwrap();
+    Client::connect(&cluster.deployment, Some(recording)).unwrap()
+}
+
+fn history(cluster: &Cluster) -> String {
+    std::fs::read_to_string(cluster.directory.path().join("history")).unwrap()
+}
+
+#[test]
+fn the_operations_of_a_restarted_client_are_applied_even_if_the_server_has_restarted_too() {
+    let cluster = Cluster::new(1);
+    for sum in [5, 10] {
+        let _n1 = cluster.start(N1);
+        assert_eq!(connect(&cluster).call(&add(5)).unwrap(), Outcome::Ok(Ret(sum)));
+    }
+    let expected = r#"{"trace":1}
+{"client":"c1","operation":"c1#1","op":"add k1 5"}
+{"request":"c1#1","ret":"5"}
+{"client":"c2","operation":"c2#1","op":"add k1 5"}
+{"request":"c2#1","ret":"10"}
+"#;
+    assert_eq!(history(&cluster), expected);
+}
+
+#[test]
+fn a_client_follows_a_redirect_and_survives_a_restart() {
+    let cluster = Cluster::new(2);
+    let (n1, _n2) = (cluster.start(N1), cluster.start(N2));
+    let mut client = connect(&cluster);
+    client.target = N2;
+    assert_eq!(client.call(&add(1)).unwrap(), Outcome::Ok(Ret(1)));
+    drop(n1);
+    let _n1 = cluster.start(N1);
+    assert_eq!(client.call(&add(1)).unwrap(), Outcome::Ok(Ret(2)));
+}
+
+#[test]
+fn a_retry_has_the_id_of_its_operation_and_is_applied_once() {
+    let mut cluster = Cluster::new(1);
+    cluster.deployment.timeout = Duration::from_millis(20);
+    let _n1 = cluster.start(N1);
+    assert_eq!(connect(&cluster).call(&add(POSTPONED)).unwrap(), Outcome::Ok(Ret(POSTPONED)));
+}
+
+#[test]
+fn an_operation_has_failed_only_if_no_attempt_can_take_effect() {
+    let cluster = Cluster::new(1);
+    let n1 = cluster.start(N1);
+    let mut client = connect(&cluster);
+    drop(n1);
+    let listener = &cluster.listeners[0];
+    listener.set_nonblocking(false).unwrap();
+    // This makes one attempt, and returns whether it is known to have no effect.
+    let mut attempt = |deployment: &Deployment, server: &(dyn Fn() + Sync)| {
+        client.links = Links::new(deployment).unwrap();
+        let mut open = OpenAttempts::new();
+        client.last.seq += 1;
+        let request = Request::Operation(RequestId { op: client.last, attempt: 1 }, add(1));
+        open.insert(1, client.links.send(N1, &request).unwrap());
+        thread::scope(|scope| {
+            scope.spawn(server);
+            let step = client.wait(&mut open, Some(1), Instant::now() + deployment.timeout).unwrap();
+            assert!(matches!(step, Step::Refused));
+        });
+        open.is_empty()
+    };
+    let respond = |response: &str| {
+        let mut connection = Raw::new(listener.accept().unwrap().0);
+        assert!(connection.line().is_some() && connection.line().is_some());
+        connection.send(response);
+    };
+    assert!(attempt(&cluster.deployment, &|| respond("{\"rejected\":[\"c1#1\",null]}\n")));
+    assert!(!attempt(&cluster.deployment, &|| respond("")), "the node may have applied it");
+    assert!(!attempt(&cluster.deployment, &|| respond("{\"rejected\":[\"c1#2\",null]}\n")), "another operation");
+
+    // This test owns the port of an outgoing connection, on which nothing listens.
+    let outgoing = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    assert!(attempt(&Deployment::new("test", &[outgoing.local_addr().unwrap()]).unwrap(), &|| {}));
+}
+
+#[test]
+fn an_operation_without_a_response_is_recorded_as_unknown() {
+    let cluster = Cluster::new(1);
+    let n1 = cluster.start(N1);
+    let mut client = connect(&cluster);
+    drop(n1);
+    client.links.deployment.give_up = Duration::from_millis(20);
+    assert_eq!(client.call(&add(1)).unwrap(), Outcome::Unknown);
+    assert!(history(&cluster).ends_with("{\"gave-up\":\"c1#1\",\"fate\":\"unknown\"}\n"));
+}
+
+#[test]
+fn a_client_of_another_cluster_is_told_so() {
+    let cluster = Cluster::new(1);
+    let _n1 = cluster.start(N1);
+    let mut other = Deployment::new("other", &[cluster.deployment.address(N1)]).unwrap();
+    (other.limits, other.give_up) = (cluster.deployment.limits, Duration::ZERO);
+    let error = Client::<Counter>::connect(&other, None).err().unwrap().to_string();
+    assert_eq!(error, "n1 is unavailable: n1 of 1 in the cluster \"test\" was greeted in the cluster \"other\"");
+}

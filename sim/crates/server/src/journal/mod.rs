@@ -1,0 +1,239 @@
+//! The data directory of a node: its journal, and the count of the client ids that it has issued.
+
+use std::fs::File;
+use std::io::{self, Seek, SeekFrom, Write};
+use std::path::Path;
+use std::sync::Arc;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use shaketable_sim::base::id::ClientId;
+use shaketable_sim::machine::Stored;
+use shaketable_sim::node::Recovered;
+use shaketable_sim::node::encoding::{decode, encode};
+
+use crate::error::Error;
+use crate::identity::Identity;
+use directory::Directory;
+use layout::{Contents, Damage};
+
+mod directory;
+#[cfg(test)]
+mod fuzz;
+mod layout;
+#[cfg(test)]
+mod tests;
+
+const JOURNAL: &str = "journal";
+const CLIENTS: &str = "clients";
+
+/// The number of client ids that a cluster can issue.
+const CLIENT_IDS: usize = 65_534;
+
+/// The records of a node, in a directory that only this process uses.
+///
+/// - A power loss may tear the records that were not synced. [`open`](Journal::open) cuts them off.
+/// - A journal with other damage is refused. Only rot in the records of the last sync goes
+///   unnoticed, because it looks like a torn write.
+/// - After a failed sync, the operating system may never write the affected pages (Rebello et al.,
+///   ATC 2020). The next sync, and each start, therefore copy the journal to a new file, for which
+///   the disk must have room.
+///
+/// After any error, drop the journal and open it again.
+pub struct Journal {
+    directory: Directory,
+    owner: Identity,
+    /// Invariant: it is positioned at `length`.
+    file: Arc<File>,
+    length: u64,
+    /// The length that the sync in progress will make durable.
+    syncing: u64,
+    durable: u64,
+    /// Whether a sync of this file has failed.
+    is_tainted: bool,
+    issued_ids: usize,
+}
+
+/// What an empty directory stands for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Disk {
+    /// The disk of a node that has never run. It boots with `first_boot`.
+    New,
+    /// The replacement for a lost disk, as after the fault `wipe`. The node boots without
+    /// `first_boot`, and issues no client ids, because it has forgotten the earlier ones.
+    Replacement,
+}
+
+/// A sync that has yet to run, on any thread.
+pub struct PendingSync(Arc<File>);
+
+impl PendingSync {
+    /// Blocks until the sync ends. Pass its result to [`Journal::end_sync`].
+    ///
+    /// # Errors
+    /// If it has failed.
+    pub fn run(self) -> io::Result<()> {
+        self.0.sync_data()
+    }
+}
+
+impl Journal {
+    /// Creates an empty journal. This is a separate step, because a node must not take a lost or
+    /// unmounted directory for a new one.
+    ///
+    /// # Errors
+    /// If the directory already has a journal, or cannot be written.
+    pub fn format(path: &Path, owner: &Identity, disk: Disk) -> Result<(), Error> {
+        let directory = Directory::create(path)?;
+        if directory.path(JOURNAL).try_exists().map_err(Error::file(path))? {
+            return Err(Error::AlreadyFormatted(path.to_owned()));
+        }
+        // The journal comes last, so that an interrupted call can be repeated.
+        store_issued_ids(&directory, if disk == Disk::New { 0 } else { CLIENT_IDS })?;
+        let contents = Contents { owner: owner.clone(), first_boot: disk == Disk::New, records: Vec::new() };
+        directory.replace(JOURNAL, &layout::image(&contents)).map(drop)
+    }
+
+    /// Reads a journal, and makes all records that it returns durable.
+    ///
+    /// # Errors
+    /// If the journal is missing, in use, corrupt or not that of `owner`.
+    pub fn open<R: DeserializeOwned>(path: &Path, owner: &Identity) -> Result<(Journal, Recovered<R>), Error> {
+        if !path.join(JOURNAL).try_exists().map_err(Error::file(path))? {
+            return Err(Error::NotFormatted(path.to_owned()));
+        }
+        let directory = Directory::lock(path)?;
+        let bytes = directory.read(JOURNAL)?;
+        let (contents, _) = parse(&directory, &bytes)?;
+        if contents.owner != *owner {
+            return Err(Error::WrongOwner(path.to_owned(), contents.owner, owner.clone()));
+        }
+        let record = |(bytes, number): (&&[u8], usize)| {
+            decode(bytes).map(Stored::Intact).map_err(|why| Error::UnreadableRecord(path.join(JOURNAL), number, why))
+        };
+        let records = contents.records.iter().zip(1..).map(record).collect::<Result<_, _>>()?;
+        let issued_ids = load_issued_ids(&directory)?;
+
+        // A sync would not do, because a sync of the previous process may have failed.
+        let image = layout::image(&contents);
+        let (file, length) = (Arc::new(directory.replace(JOURNAL, &image)?), image.len() as u64);
+        let (owner, syncing, durable) = (contents.owner, length, length);
+        let journal = Journal { directory, owner, file, length, syncing, durable, is_tainted: false, issued_ids };
+        Ok((journal, Recovered::new(contents.first_boot, records)))
+    }
+
+    /// Appends a record, which is not durable yet. Returns `false` if the disk is full.
+    ///
+    /// # Errors
+    /// If the record cannot be encoded or written.
+    pub fn append(&mut self, record: &impl Serialize) -> Result<bool, Error> {
+        let line = layout::line(self.length, self.durable, &encode(record).map_err(Error::Unencodable)?);
+        let appended = match self.file.write_all(&line) {
+            Ok(()) => {
+                self.length += line.len() as u64;
+                Ok(true)
+            }
+            Err(error) if is_full(&error) => self
+                .file
+                .set_len(self.length)
+                .and_then(|()| self.file.seek(SeekFrom::Start(self.length)))
+                .map(|_| false),
+            Err(error) => Err(error),
+        };
+        appended.map_err(|error| Error::File(self.directory.path(JOURNAL), error))
+    }
+
+    /// Replaces all records atomically, and waits until that is durable. Returns `false` if the
+    /// disk is full.
+    ///
+    /// # Errors
+    /// If a record cannot be encoded or written.
+    pub fn replace<R: Serialize>(&mut self, records: &[R]) -> Result<bool, Error> {
+        let records = records.iter().map(encode).collect::<Result<Vec<_>, _>>().map_err(Error::Unencodable)?;
+        let records = records.iter().map(Vec::as_slice).collect();
+        let image = layout::image(&Contents { owner: self.owner.clone(), first_boot: false, records });
+        let file = match self.directory.prepare(JOURNAL, &image) {
+            Err(error) if is_full(&error) => return Ok(false),
+            prepared => prepared.map_err(Error::file(&self.directory.path(JOURNAL)))?,
+        };
+        self.directory.publish(JOURNAL)?;
+        self.adopt(file, image.len() as u64);
+        Ok(true)
+    }
+
+    /// Returns a sync of all earlier writes. At most one may be in progress, but writes may go on.
+    ///
+    /// # Errors
+    /// If the last sync has failed, and the journal cannot be repaired.
+    pub fn begin_sync(&mut self) -> Result<PendingSync, Error> {
+        if self.is_tainted {
+            self.repair()?;
+        }
+        self.syncing = self.length;
+        Ok(PendingSync(Arc::clone(&self.file)))
+    }
+
+    /// Takes the result of the sync in progress.
+    pub fn end_sync(&mut self, result: &io::Result<()>) {
+        match result {
+            Ok(()) => self.durable = self.syncing,
+            Err(_) => self.is_tainted = true,
+        }
+    }
+
+    /// Returns an id that no client of the cluster has had, or `None` if this node has none left.
+    /// Each node issues every n-th of the 65,534 ids, so it needs no agreement with the others.
+    ///
+    /// # Errors
+    /// If the id cannot be recorded. The journal remains usable.
+    pub fn issue_client_id(&mut self) -> Result<Option<ClientId>, Error> {
+        let index = self.issued_ids.saturating_mul(self.owner.nodes).saturating_add(self.owner.node.index());
+        if index >= CLIENT_IDS {
+            return Ok(None);
+        }
+        store_issued_ids(&self.directory, self.issued_ids + 1)?;
+        self.issued_ids += 1;
+        Ok(Some(ClientId::at(index)))
+    }
+
+    /// Copies the journal to a new file, while the page cache still has all of it.
+    fn repair(&mut self) -> Result<(), Error> {
+        let bytes = self.directory.read(JOURNAL)?;
+        let (contents, end) = parse(&self.directory, &bytes)?;
+        if end != self.length {
+            return Err(Error::Corrupt(self.directory.path(JOURNAL), end));
+        }
+        let image = layout::image(&contents);
+        let file = self.directory.replace(JOURNAL, &image)?;
+        self.adopt(file, image.len() as u64);
+        Ok(())
+    }
+
+    /// Continues in a file that is durable as a whole.
+    fn adopt(&mut self, file: File, length: u64) {
+        (self.file, self.is_tainted) = (Arc::new(file), false);
+        (self.length, self.syncing, self.durable) = (length, length, length);
+    }
+}
+
+fn parse<'a>(directory: &Directory, bytes: &'a [u8]) -> Result<(Contents<'a>, u64), Error> {
+    layout::parse(bytes).map_err(|damage| match damage {
+        Damage::UnknownFormat => Error::UnknownFormat(directory.path(JOURNAL)),
+        Damage::Corrupt(offset) => Error::Corrupt(directory.path(JOURNAL), offset),
+    })
+}
+
+fn store_issued_ids(directory: &Directory, count: usize) -> Result<(), Error> {
+    directory.replace(CLIENTS, &layout::line(0, 0, count.to_string().as_bytes())).map(drop)
+}
+
+fn load_issued_ids(directory: &Directory) -> Result<usize, Error> {
+    let bytes = directory.read(CLIENTS)?;
+    let count = layout::parse_line(0, &bytes).and_then(|(_, payload)| decode(payload).ok());
+    count.ok_or_else(|| Error::Corrupt(directory.path(CLIENTS), 0))
+}
+
+fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+}
