@@ -27,10 +27,16 @@ fn a_new_crate_is_called_what_it_was_to_be_called() {
     );
     assert!(read("src/main.rs").contains("my_store::program().main()"));
     assert!(read("scenarios/hasty.toml").contains("protocol = \"my-store/hasty\""));
+    assert!(read("server/Cargo.toml").contains("package = \"shaketable-server\""));
+    assert!(!read("Cargo.toml").contains("server"), "a simulation compiles none of it");
     for file in [
         "Cargo.toml",
         "README.md",
         "src/lib.rs",
+        "server/Cargo.toml",
+        "server/src/server.rs",
+        "server/src/client.rs",
+        "server/power-loss.toml",
         "tests/scenarios.rs",
         "scenarios/crashes.toml",
         "scenarios/generated.toml",
@@ -89,7 +95,7 @@ fn all_code_on_the_page_about_own_protocols_is_that_of_crates_that_are_tested() 
     let more = [
         "docs/examples/vault/tests/scenarios.rs",
         "docs/examples/programs/tokio/tests/simulated.rs",
-        "scenarios/src/commands/new/lib.txt",
+        "scenarios/src/commands/new/node.txt",
     ]
     .map(|file| root.join(file));
     let files = files.map(|file| file.expect("a file").path()).chain(more);

@@ -91,6 +91,14 @@ macro_rules! as_text {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct NotAName;
 
+impl fmt::Display for NotAName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("expected a name such as `n1` for a node, `c1` for a client or `k1` for a key")
+    }
+}
+
+impl std::error::Error for NotAName {}
+
 name!(NodeId, "n");
 name!(ClientId, "c");
 name!(Key, "k");

@@ -34,17 +34,24 @@ pub(crate) struct New {
 
 mod source;
 
+use source::Source;
+
 /// Files of the crate. `NAME` stands for its name, and `SOURCE` for the dependency on Shaketable.
-const FILES: [(&str, &str); 9] = [
+const FILES: [(&str, &str); 14] = [
     ("Cargo.toml", include_str!("manifest.txt")),
     ("README.md", include_str!("readme.txt")),
-    (".gitignore", "/target\n/shaketable-out\n"),
+    (".gitignore", "target/\nshaketable-out/\n/server/data/\n"),
     ("src/lib.rs", include_str!("lib.txt")),
+    ("src/node.rs", include_str!("node.txt")),
     ("src/main.rs", include_str!("main.txt")),
     ("tests/scenarios.rs", include_str!("tests.txt")),
     ("scenarios/crashes.toml", include_str!("crashes.txt")),
     ("scenarios/generated.toml", include_str!("generated.txt")),
     ("scenarios/hasty.toml", include_str!("hasty.txt")),
+    ("server/Cargo.toml", include_str!("server/manifest.txt")),
+    ("server/src/server.rs", include_str!("server/server.txt")),
+    ("server/src/client.rs", include_str!("server/client.txt")),
+    ("server/power-loss.toml", include_str!("server/power-loss.txt")),
 ];
 
 /// Files of `new --program`.
@@ -95,20 +102,21 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
         );
         return report(text, &PROGRAM_FILES);
     }
-    let source = match source::dependency(args.source.as_deref()) {
+    let source = match Source::find(args.source.as_deref()) {
         Ok(source) => source,
         Err(why) => return wrong(why),
     };
     for (file, text) in FILES {
         // Rust code has underscores where Cargo allows hyphens.
-        let called = if file.ends_with(".rs") && file != "src/lib.rs" { name.replace('-', "_") } else { name.clone() };
-        let text = text.replace("NAME", &called).replace("SOURCE", &source);
+        let text = text.replace("NAME::", &format!("{}::", name.replace('-', "_"))).replace("NAME", &name);
+        let text =
+            text.replace("SOURCE", &if file.starts_with("server/") { source.server() } else { source.library() });
         if let Err(error) = write(&args.path.join(file), &text) {
             return wrong(format!("cannot write {}: {error}", args.path.join(file).display()));
         }
     }
     let text = format!(
-        "Created {}. Its server is in src/lib.rs and has a planted bug. To see the bug lose a write:\n\n  cd {}\n  \
+        "Created {}. Its node is in src/node.rs and has a planted bug. To see the bug lose a write:\n\n  cd {}\n  \
          cargo run -- replay scenarios/hasty.toml --seed 0\n",
         name,
         crate::output::shell::quoted(&args.path)

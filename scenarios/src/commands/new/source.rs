@@ -8,32 +8,59 @@ use std::path::{Path, PathBuf};
 
 use crate::output::terminal::tell;
 
-/// Returns the dependency for `Cargo.toml`: `git = "…", rev = "…"`, `path = "…"` or
-/// `version = "…"`. `given` is a folder or the URL of a repository; it overrides the source of this
-/// program.
-///
-/// # Errors
-/// If the given folder does not contain Shaketable.
-pub(super) fn dependency(given: Option<&str>) -> Result<String, String> {
-    let built_in = Path::new(env!("CARGO_MANIFEST_DIR"));
-    match given {
-        Some(url) if url.contains("://") || url.starts_with("git@") => Ok(format!("git = {url:?}")),
-        Some(folder) => match [Path::new(folder).join("scenarios"), PathBuf::from(folder)]
-            .into_iter()
-            .find(|folder| is_ours(folder))
-        {
-            Some(folder) => Ok(in_folder(&folder.canonicalize().unwrap_or(folder))),
-            None => Err(format!("{folder} does not contain the Shaketable source")),
-        },
-        None => Ok(installed().unwrap_or_else(|| match is_ours(built_in) {
-            true => in_folder(built_in),
-            false => { tell("warning: the crates are not published, so this one will not build; create it with `--source DIR|URL`\n"); format!("version = {:?}", env!("CARGO_PKG_VERSION")) }
-        })),
-    }
+/// Where Cargo finds Shaketable.
+#[derive(PartialEq, Debug)]
+pub(super) enum Source {
+    /// The folder of the crate `shaketable` in a clone.
+    Folder(PathBuf),
+    /// The keys of a repository or a version, which are the same for all crates.
+    Remote(String),
 }
 
-fn in_folder(folder: &Path) -> String {
-    format!("path = {:?}", folder.display().to_string())
+impl Source {
+    /// Returns the source of this program, unless a folder or the URL of a repository is `given`.
+    ///
+    /// # Errors
+    /// If the given folder does not contain Shaketable.
+    pub(super) fn find(given: Option<&str>) -> Result<Source, String> {
+        let built_in = Path::new(env!("CARGO_MANIFEST_DIR"));
+        match given {
+            Some(url) if url.contains("://") || url.starts_with("git@") => Ok(Source::Remote(format!("git = {url:?}"))),
+            Some(folder) => {
+                let candidates = [Path::new(folder).join("scenarios"), PathBuf::from(folder)];
+                let found = candidates.into_iter().find(|folder| is_ours(folder));
+                let found = found.ok_or_else(|| format!("{folder} does not contain the Shaketable source"))?;
+                Ok(Source::Folder(found.canonicalize().unwrap_or(found)))
+            }
+            None => Ok(installed().unwrap_or_else(|| {
+                if is_ours(built_in) {
+                    return Source::Folder(built_in.to_owned());
+                }
+                tell(
+                    "warning: the crates are not published, so this one will not build; create it with \
+                     `--source DIR|URL`\n",
+                );
+                Source::Remote(format!("version = {:?}", env!("CARGO_PKG_VERSION")))
+            })),
+        }
+    }
+
+    /// Returns the keys of the dependency on `shaketable`, such as `path = "…"`.
+    pub(super) fn library(&self) -> String {
+        self.keys(Path::to_owned)
+    }
+
+    /// Returns the keys of the dependency on `shaketable-server`.
+    pub(super) fn server(&self) -> String {
+        self.keys(|library| library.with_file_name("sim").join("crates").join("server"))
+    }
+
+    fn keys(&self, folder: fn(&Path) -> PathBuf) -> String {
+        match self {
+            Source::Folder(library) => format!("path = {:?}", folder(library).display().to_string()),
+            Source::Remote(keys) => keys.clone(),
+        }
+    }
 }
 
 fn is_ours(folder: &Path) -> bool {
@@ -42,7 +69,7 @@ fn is_ours(folder: &Path) -> bool {
 }
 
 /// Returns the source that Cargo recorded when it installed this program.
-fn installed() -> Option<String> {
+fn installed() -> Option<Source> {
     let program = env::current_exe().ok()?;
     let list = fs::read_to_string(program.parent()?.parent()?.join(".crates.toml")).ok()?;
     let list: toml::Table = list.parse().ok()?;
@@ -52,17 +79,17 @@ fn installed() -> Option<String> {
 }
 
 /// Parses an entry such as `0.1.0 (git+https://…#abc)`.
-fn from_list(installed: &str) -> Option<String> {
+fn from_list(installed: &str) -> Option<Source> {
     let (version, source) = installed.split_once(" (")?;
     let source = source.strip_suffix(')')?;
     if let Some(git) = source.strip_prefix("git+") {
         let (url, rev) = git.split_once('#')?;
         let url = url.split('?').next()?;
-        return Some(format!("git = {url:?}, rev = {rev:?}"));
+        return Some(Source::Remote(format!("git = {url:?}, rev = {rev:?}")));
     }
     match source.strip_prefix("path+file://") {
-        Some(folder) => is_ours(Path::new(folder)).then(|| in_folder(Path::new(folder))),
-        None => Some(format!("version = {version:?}")),
+        Some(folder) => is_ours(Path::new(folder)).then(|| Source::Folder(folder.into())),
+        None => Some(Source::Remote(format!("version = {version:?}"))),
     }
 }
 
@@ -72,7 +99,7 @@ mod tests {
 
     #[test]
     fn a_new_crate_takes_the_source_that_the_program_came_from() {
-        let source = |installed| from_list(installed);
+        let source = |installed| from_list(installed).as_ref().map(Source::library);
         assert_eq!(
             source("0.1.0 (git+https://example.org/a/shaketable?branch=main#1234abcd)"),
             Some("git = \"https://example.org/a/shaketable\", rev = \"1234abcd\"".to_owned())
@@ -81,7 +108,7 @@ mod tests {
         assert_eq!(source("0.1.0 (path+file:///gone)"), None);
         let here = env!("CARGO_MANIFEST_DIR");
         assert_eq!(source(&format!("0.1.0 (path+file://{here})")), Some(format!("path = {here:?}")));
-        assert_eq!(dependency(Some(here)), Ok(format!("path = {here:?}")));
-        assert!(dependency(Some("/gone")).is_err());
+        assert_eq!(Source::find(Some(here)), Ok(Source::Folder(here.into())));
+        assert!(Source::find(Some("/gone")).is_err());
     }
 }
