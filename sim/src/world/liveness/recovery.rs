@@ -199,8 +199,8 @@ impl Core<'_> {
         self.reconfigured && self.requested_changes().last().is_some_and(|(_, is_complete)| !is_complete)
     }
 
-    /// Returns whether a requested change may yet begin, because a fault has held it up. The request
-    /// may as well be lost, so it gets only the time of a start-up.
+    /// Returns whether a requested change may yet begin, because a fault has held it up. The
+    /// request may as well be lost, so it gets only the time of a start-up.
     fn may_begin_change(&mut self, healed_at: Instant) -> bool {
         let time = self.patience().times(STARTUP_TIMEOUTS).min(Span::nanos(self.recovery.bound.as_nanos() / 2));
         self.hosted.is_none() && self.now < healed_at + time && self.has_open_change()

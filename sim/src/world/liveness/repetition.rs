@@ -109,7 +109,7 @@ impl Core<'_> {
             {
                 return true;
             }
-            // A workload may choose the class by the number of the operation, or by the last result.
+            // A workload may choose the class by the operation's number, or by the last result.
             let has_sequence = self.hosted.is_none() && self.turn(client.index()) == NextRequest::Paced;
             if has_sequence && self.recovery.rule.as_mut().is_some_and(|rule| rule.allow_detour(party, client)) {
                 return true;
