@@ -74,6 +74,7 @@ fn each_check_detects_a_mistake_without_terms() {
     ] {
         let (config, mut plan) = (Config { mistake, ballots: false }, plan(3));
         plan.check.consensus = Some(property == "invariant/read-quorum");
+        // `NoBatch` needs a crash in the middle of a rewrite, which about 1% of the seeds have.
         let mut found = (0..1_000).filter_map(|seed| violation(run::<false>(&plan, config, seed)));
         assert!(found.any(|found| found.starts_with(property) && found.contains(story)), "{mistake:?}");
     }
