@@ -35,10 +35,14 @@ fn a_missing_sync_is_explained_by_the_acknowledgement() {
 /// Returns whether a first screen has given up everything that may give way to its steps: context,
 /// lanes, a second band of frames, and their sentences unless it is about a stall.
 fn has_only_steps(screen: &str) -> bool {
-    let titles = screen.lines().filter(|line| line.starts_with(' ') && line.trim_start().starts_with(['(', 'a']));
-    let is_title = |line: &&str| line.split_whitespace().nth(1).is_some_and(|it| it.starts_with(char::is_numeric));
+    let head = screen.split("\n 1. ").next().unwrap_or_default();
+    let is_band = |part: &&str| {
+        ["at ", "(a) ", "(b) ", "(c) ", "(d) "]
+            .iter()
+            .any(|it| part.starts_with(' ') && part.trim_start().starts_with(it))
+    };
     let context = ["  earlier, ", "  recent data ", "\n  protocol ", " │ "];
-    titles.filter(is_title).count() <= 1
+    head.split("\n\n").filter(is_band).count() <= 1
         && !context.iter().any(|part| screen.contains(part))
         && (screen.starts_with("violated: liveness/") || !screen.contains("\n(a) "))
 }
@@ -49,7 +53,8 @@ fn context_gives_way_to_the_steps_until_the_first_screen_has_55_lines() {
         let path = format!("{ROOT}/scenarios/negative/directed/{name}.toml");
         let output = command(&["replay", "--seed=0", &path]).env("COLUMNS", "80").output().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
-        assert!(text.lines().count() <= 55 && text.contains("The check fails here."), "{text}");
+        let words = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(text.lines().count() <= 55 && words.contains("The check fails here."), "{text}");
     }
 }
 

@@ -46,7 +46,9 @@ pub(super) fn complete(failure: &Failure<'_>, chosen: &mut Chosen) {
     let fields = Vec::from_iter(decisions.iter().flat_map(fields));
     add_while_there_is_room(chosen, journals.chain(messages).chain(voters));
     let steps = Vec::from_iter(chosen.iter().rev().filter(is_central).map(|(place, _)| *place));
-    let crashes = steps.iter().filter_map(|step| Some((recent_crash(failure, *step)?, Reason::Fault)));
+    let acts = |step: &&Place| chosen[*step].iter().any(|reason| reason.is_decision() || reason.receipt().is_some());
+    let acting = Vec::from_iter(steps.iter().filter(acts));
+    let crashes = acting.into_iter().filter_map(|step| recent_restart(failure, *step)).flatten();
     let sent = |step: &Place| chosen[step].iter().find_map(|reason| reason.receipt()).map(|receipt| (*step, receipt));
     let preparations = steps.iter().filter_map(sent).flat_map(|(step, receipt)| preparations(failure, step, receipt));
     let preparations = Vec::from_iter(preparations.map(|place| (place, Reason::Prepares)));
@@ -67,13 +69,14 @@ fn add_while_there_is_room(chosen: &mut Chosen, wanted: impl Iterator<Item = (Pl
     }
 }
 
-/// Returns the crash of a node that takes a step with hardly more than what it has recovered.
-fn recent_crash(failure: &Failure<'_>, step: Place) -> Option<Place> {
+/// Returns the crash and the restart of a node that takes a step soon after them.
+fn recent_restart(failure: &Failure<'_>, step: Place) -> Option<[(Place, Reason); 2]> {
     let (lane, recording) = (failure.lane(step), failure.recording);
     let boot = failure.before(lane, step).take(FRESH).find(|place| failure.kind(*place) == "boot")?;
     let crash = recording.down.iter().rfind(|down| down.lane == lane && down.event < boot)?;
     // A crash that precedes all messages has nothing to destroy.
-    failure.before(lane, crash.event).any(|place| recording.event(place).from.is_some()).then_some(crash.event)
+    let has_heard = failure.before(lane, crash.event).any(|place| recording.event(place).from.is_some());
+    has_heard.then_some([(crash.event, Reason::Fault), (boot, Reason::Restart)])
 }
 
 /// Returns the events that explain a message: the one that has set the timer which sends it, and the

@@ -156,7 +156,7 @@ pub(super) fn named(failure: &Failure<'_>) -> Chosen {
     chosen
 }
 
-/// The last message of the same type from each other peer, before the one of an event.
+/// The last message of the same type from each peer, before the one of an event.
 /// A node counts such responses towards a quorum without reporting a change of its state.
 pub(super) fn quorum(failure: &Failure<'_>, place: Place) -> Vec<Place> {
     let last = failure.recording.event(place);
@@ -169,8 +169,7 @@ pub(super) fn quorum(failure: &Failure<'_>, place: Place) -> Vec<Place> {
     let epoch = failure.recording.fields.find("epoch");
     let keeps_epoch = |place: &Place| failure.recording.changes_of(*place).iter().all(|it| Some(it.field) != epoch);
     let recent = failure.before(last.lane, place).take(if counts { RECENT } else { 0 });
-    // A node may count a duplicate too.
-    let mut peers = Vec::from_iter(last.from.filter(|_| !last.again));
+    let mut peers = Vec::new();
     let is_new = |place: &Place| {
         let from = failure.recording.event(*place).from.filter(|from| !peers.contains(from));
         from.inspect(|from| peers.push(*from)).is_some()

@@ -89,13 +89,14 @@ fn number_answers(failure: &Failure<'_>, chosen: &mut Chosen) {
     }
 }
 
-/// Returns the campaign and the election of the leader that acts last, or of a later leader.
+/// Returns the campaign and the election of the leader in the last step, or of a later leader.
 fn election(failure: &Failure<'_>, central: &[Place]) -> Vec<Step> {
     let recording = failure.recording;
     let Some(&last) = central.first() else { return Vec::new() };
     let lane = failure.lane(last);
-    let leads = failure.state(lane, "role", last) == Some("leader");
-    let leader = lanes::successor(failure, lane, last).or(leads.then_some(lane));
+    let leads = |lane: &LaneAt| failure.state(*lane, "role", last) == Some("leader");
+    let parties = [Some(lane), recording.event(last).from];
+    let leader = lanes::successor(failure, lane, last).or(parties.into_iter().flatten().find(leads));
     let own = recording.changes.iter().rev().filter(|it| it.event <= last && Some(failure.lane(it.event)) == leader);
     let mut earlier = own.skip_while(|change| !elects(recording, change)).peekable();
     let elected = earlier.peek().map(|change| (change.event, Reason::Elected));

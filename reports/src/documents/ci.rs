@@ -40,7 +40,7 @@ impl Ci {
 
     /// A table with one line each for the scenarios, the regression cases, and the fresh seeds.
     fn parts(&self) -> Table {
-        let mut table = Table::new(["", "#as expected", "#seeds", "#events"]);
+        let mut table = Table::new(["part", "#as expected", "#seeds", "#events"]);
         table.rows.push(row("scenarios".to_owned(), &self.own));
         let cases = &self.regressions;
         if cases.asked > 0 {

@@ -88,6 +88,8 @@ fn words<'a>(recording: &Recording, data: &'a ClusterData) -> Vec<Option<&'a str
             Edit::Bounds { log, .. } => ([log; 2], None),
             Edit::Entry { log, cell, .. } => ([log; 2], cell),
             Edit::Key { table, key, cell } => ([table, key], cell),
+            // The viewer would report any word without a text as an omitted value.
+            Edit::Pledge(_, Some(cell)) => ([cell.value, cell.version.unwrap_or(cell.value)], None),
             Edit::Pledge(..) | Edit::Ring(_) | Edit::Synced(_) => continue,
         };
         let cell = cell.filter(|_| kept.contains(&index));
