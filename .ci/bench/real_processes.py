@@ -80,7 +80,8 @@ def real(args: argparse.Namespace, directory: Path) -> list[float]:
             client = start(args.binaries / "client", "load", f"{seconds}s", *options, descriptors=(writer,))
         finally:
             os.close(writer)
-        began, kills = time.monotonic(), []
+        began = time.monotonic()
+        kills: list[float] = []
         for number, node in enumerate(islice(cycle(args.nodes.split(",")), args.kills), 1):
             time.sleep(max(0, began + number * PERIOD - time.monotonic()))
             if any(server.poll() is not None for server in servers.values()):
@@ -119,7 +120,7 @@ def simulated(args: argparse.Namespace, directory: Path) -> list[float]:
 
 
 def report(world: str, seconds: list[float]) -> None:
-    low, median, high = (f"{measure(seconds) * 1000:.0f}" for measure in (min, statistics.median, max))
+    low, median, high = (round(value * 1000) for value in (min(seconds), statistics.median(seconds), max(seconds)))
     print(f"{world}: a median of {median} ms in {len(seconds)} outages, from {low} to {high} ms")
 
 
