@@ -178,7 +178,9 @@ impl Rules {
             let committed = self.first_decider(read.index);
             self.report(violation(Rule::FreshReads, story, at).about(op).against_any(committed, "decided the entry"));
         }
-        let is_exempt = by_lease || read.is_shared || !self.has_elections || (is_proxy && !self.relays);
+        // The quorum of an earlier answer confirms a repeated one, whoever the members are now.
+        let is_known = read.is_shared || read.is_answered;
+        let is_exempt = by_lease || is_known || !self.has_elections || (is_proxy && !self.relays);
         if is_exempt || self.has_quorum(step, Purpose::Read, demand) {
             return;
         }
