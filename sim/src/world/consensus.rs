@@ -17,6 +17,9 @@ const COARSE_EPOCHS: &str = "the log has higher terms than `Replica::observe` re
 
 pub(super) const OPT_OUT: &str = "if the nodes are not one consensus group, write `consensus = false` in [check]";
 
+/// After this many writes, the sampled states of a node must have differed.
+const TELLING_WRITES: usize = 50;
+
 /// The number of leaders that may be replaced without a fault.
 const CALM_CHANGES: usize = 2;
 /// A protocol's timeouts are unknown, so a longer round trip might cause elections.
@@ -32,6 +35,22 @@ pub(super) struct Campaigns {
     last_end: Option<Instant>,
     /// The longest time after which it has campaigned again.
     longest_pause: Span,
+}
+
+/// What the samples of a node's log have shown.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Declared {
+    has_entries: bool,
+    first_state: Option<u64>,
+    has_other_state: bool,
+}
+
+impl Declared {
+    pub(super) fn note(&mut self, last_index: u64, state: Option<u64>) {
+        self.has_entries |= last_index > 0;
+        self.first_state = self.first_state.or(state);
+        self.has_other_state |= state.is_some() && state != self.first_state;
+    }
 }
 
 impl Core<'_> {
@@ -173,13 +192,30 @@ impl Core<'_> {
         }
     }
 
+    /// Returns whether any node has ever reported an applied entry.
+    pub(super) fn has_applied(&self) -> bool {
+        self.machines.iter().any(|machine| machine.advanced > Instant::ZERO)
+    }
+
     /// Names the rules that could not have failed, because the nodes with a log omit a fact.
     fn note_missing_declarations(&mut self) {
         let Coverage { leader_changes, elections, restarts, epochs, .. } = self.coverage;
-        let mut operations = (0..self.operations.len()).map(|index| self.operations.get(index));
-        let has_written = operations.any(|operation| operation.returned && !operation.is_read);
-        let has_applied = self.machines.iter().any(|machine| !machine.up || machine.observation.applied > 0);
-        let missing: [(bool, &[Rule], &str); 4] = [
+        let operations = (0..self.operations.len()).map(|index| self.operations.get(index));
+        let writes = operations.filter(|operation| operation.returned && !operation.is_read).count();
+        let (has_written, has_applied) = (writes > 0, self.has_applied());
+        let any = |has: fn(&Declared) -> bool| self.machines.iter().any(|machine| has(&machine.declared));
+        let is_sampled = writes >= TELLING_WRITES && any(|it| it.first_state.is_some());
+        let missing: [(bool, &[Rule], &str); 6] = [
+            (
+                is_sampled && !any(|it| it.has_entries),
+                &[Rule::CommitQuorum, Rule::Agreement],
+                "return the indexes of the node's entries from `Log::indexes`",
+            ),
+            (
+                is_sampled && !any(|it| it.has_other_state),
+                &[Rule::SameState],
+                "return a digest that changes with the applied data from `Log::state`",
+            ),
             (
                 has_written && leader_changes == 0,
                 &[Rule::ElectionQuorum, Rule::LeaseQuorum],

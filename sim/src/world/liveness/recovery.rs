@@ -283,6 +283,9 @@ impl Core<'_> {
         let mut story =
             vec![format!("{symptom} within the recovery bound of {bound}; {}", self.describe_heal(healed.at))];
         story.extend([classes, clients, nodes, change].into_iter().flat_map(|lines| lines.into_iter().take(DESCRIBED)));
+        if is_behind && healed.commit > 0 && self.hosted.is_none() && !self.has_applied() {
+            story.push("no node has ever applied an entry; return `applied` from `Node::observe`".to_owned());
+        }
         story.extend(self.describe_operator());
         let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
         story.push(describe_reachability(&up, &self.network));

@@ -10,9 +10,9 @@ use crate::base::id::NodeId;
 use crate::base::sorted::Map;
 use crate::check::invariant::{InvariantViolation, NodeEvent};
 use crate::check::rules::Rule;
-use crate::facts::Observation;
 use crate::facts::log::{Log, Purpose, Quorums};
 use crate::facts::view::Subject;
+use crate::facts::{Observation, Role};
 use crate::result::remark::{Remark, RemarkClass};
 use crate::world::Core;
 
@@ -63,7 +63,9 @@ impl Rules {
             return;
         }
         self.states.next = self.states.next.max(applied + 1 + applied / SPACING);
-        let Some(state) = step.log.state() else {
+        let state = step.log.state();
+        core.machines[node.index()].declared.note(step.is.last, state);
+        let Some(state) = state else {
             let remedy = "return `log::digest` of the applied data, or `Service::digest`, from `Log::state`";
             return core.add_remark(Remark::new(RemarkClass::Gap, "no-state", "invariant/same-state", remedy));
         };
@@ -91,7 +93,10 @@ impl Rules {
         };
         let (own, other, epoch) = (log.indexes(), copy.indexes(), self.peers[node.index()].observation.epoch);
         if restarted.epoch < epoch {
-            let story = format!("its {} would fall from {epoch} to {}", self.epoch_name, restarted.epoch);
+            let story = match restarted.role {
+                Role::Faulty => "it would refuse its journal, and report itself as faulty".to_owned(),
+                _ => format!("its {} would fall from {epoch} to {}", self.epoch_name, restarted.epoch),
+            };
             return Some(differs(*own.end(), story));
         }
         if let Some(vote) = log.vote().filter(|vote| restarted.epoch == epoch && copy.vote() != Some(*vote)) {

@@ -51,6 +51,8 @@ pub(super) struct Setup {
     /// Whether leases use the monotonic clock.
     pub(super) is_monotonic: bool,
     pub(super) hides_state: bool,
+    pub(super) hides_entries: bool,
+    pub(super) has_constant_state: bool,
     /// Whether the leader applies an entry, and answers its client, only at the next commit.
     pub(super) applies_late: bool,
     /// Whether the others send their answers to this kind of question only from a later epoch.
@@ -298,7 +300,7 @@ impl<const HAS_LOG: bool> Node for Council<HAS_LOG> {
 
 impl<const HAS_LOG: bool> Log for Council<HAS_LOG> {
     fn indexes(&self) -> RangeInclusive<u64> {
-        1..=self.log.len() as u64
+        1..=if self.setup.hides_entries { 0 } else { self.log.len() as u64 }
     }
 
     fn entry(&self, index: u64) -> Option<Entry<'_>> {
@@ -306,7 +308,7 @@ impl<const HAS_LOG: bool> Log for Council<HAS_LOG> {
     }
 
     fn state(&self) -> Option<u64> {
-        (!self.setup.hides_state).then(|| self.service.digest())
+        (!self.setup.hides_state).then(|| if self.setup.has_constant_state { 0 } else { self.service.digest() })
     }
 
     fn quorums(&self, _: Purpose, quorums: &mut Quorums) {

@@ -173,14 +173,25 @@ fn an_omitted_fact_is_a_gap_and_no_violation() {
         (without(|it| it.applied = 0), Some("`applied`")),
         (without(|it| (it.commit, it.applied) = (0, 0)), Some("`applied`")),
         (Setup { has_leases: true, hides_lease: true, ..Setup::default() }, Some("`Node::lease_length`")),
+        (Setup { hides_entries: true, ..Setup::default() }, Some("`Log::indexes`")),
+        (Setup { has_constant_state: true, ..Setup::default() }, Some("`Log::state`")),
         (without(|it| it.commit = 0), None),
     ] {
-        let run = run::<true>(&plan(), setup);
+        let run = run::<true>(&Plan { duration: Span::secs(3), ..plan() }, setup);
         assert_eq!(gaps(&run), Vec::from_iter(remedy.map(|_| "undeclared")), "{remedy:?}");
         assert!(Remark::all(RemarkClass::Gap, &run.coverage).iter().all(|gap| gap.remedy.contains(remedy.unwrap())));
     }
     let hasty = Setup { defect: Defect::AcksBeforeSync, ..without(|it| it.commit = 0) };
     assert_eq!(violation(run::<true>(&plan(), hasty)).signature(), "invariant/commit-quorum");
+}
+
+#[test]
+fn nodes_that_have_applied_nothing_since_their_restart_lack_no_declaration() {
+    let mut plan = plan();
+    let crash =
+        shaketable_sim::faults::PlannedFault::new("crash", &[("node", "all"), ("max-down", "any")]).expect("a fault");
+    plan.faults = vec![crash.at(Span::millis(990)).lasting(Span::millis(9), Span::millis(9))];
+    assert!(gaps(&run::<true>(&plan, Setup::default())).is_empty());
 }
 
 #[test]
