@@ -144,6 +144,11 @@ impl RaftNode {
             if let Ok(members) = self.raft.apply_conf_change(&read::<ConfChangeV2>(&entry.data)) {
                 self.set_members(members);
             }
+            // `raft` leaves it to its user to depose a leader that has removed itself, and
+            // `advance` panics until then.
+            if self.raft.raft.state == StateRole::Leader && !self.raft.raft.promotable() {
+                self.raft.raft.become_follower(self.raft.raft.term, raft::INVALID_ID);
+            }
             self.log.apply(entry.index, &[]);
         }
     }
@@ -235,10 +240,6 @@ impl Consensus for RaftNode {
         let applied = self.log.applied();
         if applied >= self.log.first_index() + LONG {
             self.store_snapshot(|| self.log.discard(applied, self.log.term(applied).expect("an applied entry")));
-        }
-        // `raft` leaves it to its user to depose a leader that has removed itself.
-        if self.raft.raft.state == StateRole::Leader && !self.raft.raft.promotable() {
-            self.raft.raft.become_follower(self.raft.raft.term, raft::INVALID_ID);
         }
         let role = match self.raft.raft.state {
             StateRole::Leader => Role::Leader,
