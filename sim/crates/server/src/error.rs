@@ -78,7 +78,7 @@ impl fmt::Display for Error {
             Error::NotFormatted(path) => {
                 write!(f, "{} has no journal; format it, but as a new node only if it has never run", path.display())
             }
-            Error::AlreadyFormatted(path) => write!(f, "{} already has a journal", path.display()),
+            Error::AlreadyFormatted(path) => write!(f, "{} already has the data of a node", path.display()),
             Error::Locked(path) => write!(f, "another process uses {}", path.display()),
             Error::WrongOwner(path, owner, opener) => {
                 write!(f, "{} belongs to {owner}, but this is {opener}", path.display())

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! shaketable journal 1
-//! CHECKSUM DURABLE {"owner":…,"first_boot":…,"records":…}
+//! CHECKSUM DURABLE {"owner":…,"first_boot":…,"generation":…,"records":…}
 //! CHECKSUM DURABLE RECORD
 //! ```
 //!
@@ -11,7 +11,7 @@
 //! durable when the line was written. The header counts the records that were installed with it.
 //!
 //! A damaged line has rotted if it was installed, or if a later line declares it durable. Any other
-//! may have been torn by a power loss, and ends the journal.
+//! may have been torn by a power loss, and ends the journal. `generation` counts the compactions.
 
 use std::io::Write;
 
@@ -28,6 +28,7 @@ pub(super) struct Contents<'a> {
     pub(super) owner: Identity,
     /// Whether the node has never written anything.
     pub(super) first_boot: bool,
+    pub(super) generation: u64,
     pub(super) records: Vec<&'a [u8]>,
 }
 
@@ -42,13 +43,18 @@ pub(super) enum Damage {
 struct Header {
     owner: Identity,
     first_boot: bool,
+    generation: u64,
     records: usize,
 }
 
 /// Returns a whole file.
 pub(super) fn image(contents: &Contents<'_>) -> Vec<u8> {
-    let header =
-        Header { owner: contents.owner.clone(), first_boot: contents.first_boot, records: contents.records.len() };
+    let header = Header {
+        owner: contents.owner.clone(),
+        first_boot: contents.first_boot,
+        generation: contents.generation,
+        records: contents.records.len(),
+    };
     let header = encode(&header).expect("a header has only numbers and texts");
     let mut bytes = MAGIC.to_vec();
     for payload in [&header[..]].iter().chain(&contents.records) {
@@ -88,7 +94,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<(Contents<'_>, u64), Damage> {
         return Err(Damage::Corrupt(end));
     }
     let first_boot = header.first_boot && records.is_empty();
-    Ok((Contents { owner: header.owner, first_boot, records: records.to_vec() }, end))
+    Ok((Contents { owner: header.owner, first_boot, generation: header.generation, records: records.to_vec() }, end))
 }
 
 /// Returns `DURABLE` and the payload of a line, unless it is damaged.

@@ -16,16 +16,19 @@ use crate::error::Error;
 use crate::identity::Identity;
 use directory::Directory;
 use layout::{Contents, Damage};
+use mark::{Mark, Position};
 
 mod directory;
 #[cfg(test)]
 mod fuzz;
 mod layout;
+mod mark;
 #[cfg(test)]
 mod tests;
 
 const JOURNAL: &str = "journal";
 const CLIENTS: &str = "clients";
+const DURABLE: &str = "durable";
 
 /// The number of client ids that a cluster can issue.
 const CLIENT_IDS: usize = 65_534;
@@ -33,8 +36,8 @@ const CLIENT_IDS: usize = 65_534;
 /// The records of a node, in a directory that only this process uses.
 ///
 /// - A power loss may tear the records that were not synced. [`open`](Journal::open) cuts them off.
-/// - A journal with other damage is refused. Only rot in the records of the last sync goes
-///   unnoticed, because it looks like a torn write.
+/// - A journal with other damage is refused. Only after a power loss can rot in the last
+///   records go unnoticed, because it then looks like a torn write.
 /// - After a failed sync, the operating system may never write the affected pages (Rebello et al.,
 ///   ATC 2020). The next sync, and each start, therefore copy the journal to a new file, for which
 ///   the disk must have room.
@@ -49,6 +52,10 @@ pub struct Journal {
     /// The length that the sync in progress will make durable.
     syncing: u64,
     durable: u64,
+    /// The end of the journal, and that of the sync in progress.
+    position: Position,
+    syncing_position: Position,
+    mark: Mark,
     /// Whether a sync of this file has failed.
     is_tainted: bool,
     issued_ids: usize,
@@ -89,9 +96,15 @@ impl Journal {
         if directory.path(JOURNAL).try_exists().map_err(Error::file(path))? {
             return Err(Error::AlreadyFormatted(path.to_owned()));
         }
+        // A node that has issued ids has run, and would issue them again.
+        if disk == Disk::New && load_issued_ids(&directory).is_ok_and(|issued| issued > 0) {
+            return Err(Error::AlreadyFormatted(path.to_owned()));
+        }
+        directory.replace(DURABLE, &[])?;
         // The journal comes last, so that an interrupted call can be repeated.
         store_issued_ids(&directory, if disk == Disk::New { 0 } else { CLIENT_IDS })?;
-        let contents = Contents { owner: owner.clone(), first_boot: disk == Disk::New, records: Vec::new() };
+        let contents =
+            Contents { owner: owner.clone(), first_boot: disk == Disk::New, generation: 0, records: Vec::new() };
         directory.replace(JOURNAL, &layout::image(&contents)).map(drop)
     }
 
@@ -105,9 +118,14 @@ impl Journal {
         }
         let directory = Directory::lock(path)?;
         let bytes = directory.read(JOURNAL)?;
-        let (contents, _) = parse(&directory, &bytes)?;
+        let (contents, end) = parse(&directory, &bytes)?;
         if contents.owner != *owner {
             return Err(Error::WrongOwner(path.to_owned(), contents.owner, owner.clone()));
+        }
+        let position = Position { generation: contents.generation, records: contents.records.len() as u64 };
+        let (mark, known) = Mark::open(&path.join(DURABLE)).map_err(Error::file(&path.join(DURABLE)))?;
+        if position < known {
+            return Err(Error::Corrupt(path.join(JOURNAL), end));
         }
         let record = |(bytes, number): (&&[u8], usize)| {
             decode(bytes).map(Stored::Intact).map_err(|why| Error::UnreadableRecord(path.join(JOURNAL), number, why))
@@ -119,7 +137,19 @@ impl Journal {
         let image = layout::image(&contents);
         let (file, length) = (Arc::new(directory.replace(JOURNAL, &image)?), image.len() as u64);
         let (owner, syncing, durable) = (contents.owner, length, length);
-        let journal = Journal { directory, owner, file, length, syncing, durable, is_tainted: false, issued_ids };
+        let journal = Journal {
+            directory,
+            owner,
+            file,
+            length,
+            syncing,
+            durable,
+            position,
+            syncing_position: position,
+            mark,
+            is_tainted: false,
+            issued_ids,
+        };
         Ok((journal, Recovered::new(contents.first_boot, records)))
     }
 
@@ -132,6 +162,7 @@ impl Journal {
         let appended = match self.file.write_all(&line) {
             Ok(()) => {
                 self.length += line.len() as u64;
+                self.position.records += 1;
                 Ok(true)
             }
             Err(error) if is_full(&error) => self
@@ -151,13 +182,15 @@ impl Journal {
     /// If a record cannot be encoded or written.
     pub fn replace<R: Serialize>(&mut self, records: &[R]) -> Result<bool, Error> {
         let records = records.iter().map(encode).collect::<Result<Vec<_>, _>>().map_err(Error::Unencodable)?;
-        let records = records.iter().map(Vec::as_slice).collect();
-        let image = layout::image(&Contents { owner: self.owner.clone(), first_boot: false, records });
+        let position = Position { generation: self.position.generation + 1, records: records.len() as u64 };
+        let (records, generation) = (records.iter().map(Vec::as_slice).collect(), position.generation);
+        let image = layout::image(&Contents { owner: self.owner.clone(), first_boot: false, generation, records });
         let file = match self.directory.prepare(JOURNAL, &image) {
             Err(error) if is_full(&error) => return Ok(false),
             prepared => prepared.map_err(Error::file(&self.directory.path(JOURNAL)))?,
         };
         self.directory.publish(JOURNAL)?;
+        self.position = position;
         self.adopt(file, image.len() as u64);
         Ok(true)
     }
@@ -170,14 +203,18 @@ impl Journal {
         if self.is_tainted {
             self.repair()?;
         }
-        self.syncing = self.length;
+        (self.syncing, self.syncing_position) = (self.length, self.position);
         Ok(PendingSync(Arc::clone(&self.file)))
     }
 
     /// Takes the result of the sync in progress.
     pub fn end_sync(&mut self, result: &io::Result<()>) {
         match result {
-            Ok(()) => self.durable = self.syncing,
+            Ok(()) => {
+                self.durable = self.syncing;
+                // An older mark is still true.
+                let _ = self.mark.set(self.syncing_position);
+            }
             Err(_) => self.is_tainted = true,
         }
     }
@@ -212,7 +249,7 @@ impl Journal {
 
     /// Continues in a file that is durable as a whole.
     fn adopt(&mut self, file: File, length: u64) {
-        (self.file, self.is_tainted) = (Arc::new(file), false);
+        (self.file, self.is_tainted, self.syncing_position) = (Arc::new(file), false, self.position);
         (self.length, self.syncing, self.durable) = (length, length, length);
     }
 }

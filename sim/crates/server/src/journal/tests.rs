@@ -212,3 +212,33 @@ fn no_client_id_is_issued_twice() {
     fs::write(data.0.path().join(CLIENTS), "00000000 0 0\n").unwrap();
     assert_eq!(data.error(), "DATA/clients is corrupt at byte 0, so data is lost");
 }
+
+#[test]
+fn a_journal_that_has_lost_its_synced_end_is_refused() {
+    let data = Data::formatted(Disk::New);
+    let mut journal = data.journal();
+    assert!(journal.replace(&["compacted"]).unwrap());
+    let installed = fs::read(data.file()).unwrap();
+    append(&mut journal, "synced");
+    sync(&mut journal);
+    let synced = fs::read(data.file()).unwrap();
+    append(&mut journal, "unsynced");
+    drop(journal);
+    fs::write(data.file(), &installed).unwrap();
+    assert_eq!(data.error(), format!("DATA/journal is corrupt at byte {}, so data is lost", installed.len()));
+    fs::write(data.file(), synced).unwrap();
+    assert_eq!(data.read().1, "compacted synced");
+    assert!(data.journal().replace::<String>(&[]).unwrap());
+    assert_eq!(data.read().1, "", "a compaction may leave fewer records");
+    fs::write(data.0.path().join(DURABLE), "torn").unwrap();
+    assert_eq!(data.read().1, "");
+}
+
+#[test]
+fn a_node_that_has_issued_ids_is_not_formatted_as_a_new_one() {
+    let data = Data::formatted(Disk::New);
+    assert!(data.journal().issue_client_id().unwrap().is_some());
+    fs::remove_file(data.file()).unwrap();
+    assert!(matches!(Journal::format(data.0.path(), &owner(), Disk::New), Err(Error::AlreadyFormatted(_))));
+    Journal::format(data.0.path(), &owner(), Disk::Replacement).unwrap();
+}

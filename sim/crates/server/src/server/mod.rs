@@ -163,9 +163,10 @@ where
         }
     }
 
+    /// An id costs two syncs on this thread, so a connection gets only one.
     fn issue_id(&mut self, client: Token) {
         let why = match self.journal.issue_client_id() {
-            Ok(Some(id)) => return self.transport.tell(client, &Response::Id(id)),
+            Ok(Some(id)) => return self.transport.conclude(client, &Response::Id(id)),
             Ok(None) => "the node has no client ids left".to_owned(),
             Err(error) => error.to_string(),
         };

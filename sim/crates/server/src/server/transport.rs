@@ -119,6 +119,12 @@ impl Transport {
         self.sockets.send(token, &encode(response).expect("it has only names and texts"));
     }
 
+    /// Sends a client the last response of its connection.
+    pub(super) fn conclude(&mut self, token: Token, response: &Response<()>) {
+        self.tell(token, response);
+        self.close(token, REDIAL);
+    }
+
     /// Closes a connection, and tells the other end why. Returns the peer that this disconnects.
     pub(super) fn refuse(&mut self, token: Token, why: &str) -> Option<NodeId> {
         let why = String::from_iter(why.chars().take(REASON_CHARS)).replace(char::is_control, " ");
