@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::common::{ROOT, command, file, files, folder, json_in, shaketable};
+use crate::common::{ROOT, assert_contains, command, file, files, folder, json_in, shaketable};
 
 /// The most steps, unless the violation and its figure mention more.
 const MAX_STEPS: usize = 13;
@@ -263,4 +263,40 @@ fn an_unconfirmed_read_has_the_step_of_its_arrival_and_no_history_of_the_log() {
     let steps = steps(&directory, line);
     assert!(steps.iter().any(|step| step.contains(&format!("request {read}"))), "{read}: {steps:#?}");
     assert!(steps.iter().all(|step| !step.contains(" stores ") && !step.contains(" commits ")), "{steps:#?}");
+}
+
+#[test]
+fn a_vote_of_another_term_is_not_disputed() {
+    let screen = screen("negative/raft-votes-twice", 0);
+    let head = screen.split("\n\n").next().unwrap_or_default();
+    assert!(head.contains("term 4") && !head.contains("term 3"), "{screen}");
+}
+
+#[test]
+fn a_current_read_is_not_accused_and_the_write_of_its_value_has_a_step() {
+    let directory = folder("repeated-write");
+    let scenario = "protocol = 'raft/no-session-dedup'\nnodes = 3\nduration = '2s'\nraft.read = 'lease'\n\
+        check.invariants = 'none'\nfault = [{ cut = { from = 'all', to = 'c1', at = '900ms', for = '350ms' } }]\n\
+        [clients]\ncount = 2\ntimeout = '300ms'\n\
+        script = ['c1→n1 1s put k1 1', 'c2→n1 1100ms get k1', 'c2→n1 1150ms put k1 2', 'c2→n1 1800ms get k1']";
+    file(&directory, "s.toml", scenario);
+    let repeated = steps(&directory, "replay s.toml --seed=2").join("\n");
+    assert_contains(&repeated, &["stores index 4 of term 1 (c1#1 put k1 1)", "n1 responds to c2#3 at once"]);
+    let stale = steps(Path::new(ROOT), "replay scenarios/negative/directed/raft-local-reads.toml --seed=0").join("\n");
+    assert_contains(&stale, &["without contacting another node"]);
+}
+
+#[test]
+fn a_stall_shows_every_node_and_the_steps_that_have_left_it_in_its_state() {
+    let screen = screen("negative/directed/paxos-heartbeat-forgets-responses", 0);
+    assert!(screen.contains(" commit last ") && !screen.contains(" omitted"), "{screen}");
+
+    let directory = folder("stalled-nodes");
+    let path = format!("{ROOT}/scenarios/negative/directed/raft-pre-vote-denied-silently.toml");
+    let isolation = |at: u32| format!("[[fault]]\nisolate = {{ node = 'n2', at = '{at}ms', for = '60ms' }}\n");
+    let crash = "[[fault]]\ncrash = { node = 'n3', at = '1500ms', for = '10ms' }\n";
+    let scenario = std::fs::read_to_string(path).expect("a scenario");
+    file(&directory, "s.toml", &format!("{scenario}{crash}{}", [2000, 2200, 2400].map(isolation).concat()));
+    let steps = steps(&directory, "replay s.toml --seed=0").join("\n");
+    assert_contains(&steps, &["Fault: crash n3", "n3 timer fires: Election: becomes candidate"]);
 }

@@ -9,6 +9,8 @@
 mod bank;
 mod common;
 mod debugging;
+#[path = "own/election.rs"]
+mod election;
 #[path = "../../sim/tests/scale.rs"]
 mod scale;
 #[path = "own/sequencer.rs"]

@@ -2,6 +2,7 @@
 
 use shaketable_sim::base::sort::CompactSort;
 
+use super::Row;
 use super::contents::cut;
 use crate::recording::code::FieldChange;
 use crate::recording::{Place, Recording};
@@ -35,18 +36,18 @@ pub(crate) fn field((path, old, new): &FieldChange, longest: usize) -> String {
     }
 }
 
-/// Returns the changed fields of an event, the most telling first: those that few events change,
-/// and then the shortest. A time or a random timeout is rarely the point, so it comes last, and only
-/// if the list `has_times`.
-pub(crate) fn fields(recording: &Recording, event: Place, has_times: bool) -> Vec<String> {
+/// Returns the changed fields of a step, the most telling first: those that it shares with an
+/// earlier step, those that few events change, and then the shortest. A time or a random timeout is
+/// rarely the point, so it comes last, and only if the list `has_times`.
+pub(crate) fn fields(recording: &Recording, row: &Row, has_times: bool) -> Vec<String> {
     let all = &recording.code.fields;
     let rank = |change: &FieldChange| {
         let is_time = change.2.ends_with('s') && change.2.starts_with(|it: char| it.is_ascii_digit());
         let events = all.values().filter(|changes| changes.iter().any(|(path, ..)| *path == change.0)).count();
         let text = field(change, BRIEF_VALUE);
-        (is_time, events > all.len() / COMMON, text.len(), text)
+        (is_time, !row.shared_fields.contains(&change.0), events > all.len() / COMMON, text.len(), text)
     };
-    let mut fields = Vec::from_iter(all.get(&event).into_iter().flatten().map(rank));
+    let mut fields = Vec::from_iter(all.get(&row.event).into_iter().flatten().map(rank));
     fields.compact_sort();
     fields.into_iter().filter(|(is_time, ..)| has_times || !is_time).map(|(.., text)| text).collect()
 }

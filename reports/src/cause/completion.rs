@@ -142,12 +142,7 @@ fn writers(failure: &Failure<'_>, step: Place) -> Vec<Place> {
     };
     let mut writers = Vec::new();
     for (path, ..) in fields(step).into_iter().flatten().filter(|(_, old, _)| !old.is_empty()) {
-        let is_within =
-            |other: &str| other.strip_prefix(path).is_some_and(|it| it.is_empty() || it.starts_with(['.', '[']));
-        let adds = |(other, old, new): &FieldChange| {
-            is_within(other) && (old.is_empty() || new.starts_with(['{', '[']) && new.len() > old.len())
-        };
-        let setters = earlier.iter().filter(|(_, changes)| changes.iter().any(adds));
+        let setters = earlier.iter().filter(|(_, changes)| changes.iter().any(|it| adds_to(path, it)));
         let setters = Vec::from_iter(setters.map(|(place, _)| *place));
         // A field that most events change is a clock or a counter.
         if setters.len() <= WRITERS.max(earlier.len() / 3) + 1 {
@@ -156,4 +151,19 @@ fn writers(failure: &Failure<'_>, step: Place) -> Vec<Place> {
     }
     writers.truncate(WRITERS);
     writers
+}
+
+/// Returns the fields of a step because of which its writers are numbered.
+pub(super) fn shared_fields(failure: &Failure<'_>, chosen: &Chosen, step: Place) -> Vec<String> {
+    let fields = |place: &Place| failure.recording.code.fields.get(place).into_iter().flatten();
+    let writers = chosen.iter().filter(|(_, reasons)| reasons.contains(&Reason::Sets(step)));
+    let earlier = Vec::from_iter(writers.flat_map(|(writer, _)| fields(writer)));
+    let paths = fields(&step).map(|(path, ..)| path);
+    paths.filter(|path| earlier.iter().any(|change| adds_to(path, change))).cloned().collect()
+}
+
+/// Returns whether a change adds to the collection with this path.
+fn adds_to(path: &str, (other, old, new): &FieldChange) -> bool {
+    let is_within = other.strip_prefix(path).is_some_and(|it| it.is_empty() || it.starts_with(['.', '[']));
+    is_within && (old.is_empty() || new.starts_with(['{', '[']) && new.len() > old.len())
 }

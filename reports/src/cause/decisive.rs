@@ -121,16 +121,18 @@ pub(super) fn involved(recording: &Recording) -> Vec<&Operation> {
 fn expected_writes(recording: &Recording) -> Vec<&Operation> {
     let culprit = recording.operations.iter().find(|operation| operation.part == Some(Part::Culprit));
     let Some(culprit) = culprit.filter(|culprit| reads(culprit)) else { return Vec::new() };
-    let key = culprit.asked.split(' ').nth(1);
-    let write = |value: &String| {
-        let mut earlier = recording.operations.iter().filter(|other| Some(other.from) < culprit.to && !reads(other));
-        earlier.rfind(|other| {
-            let words = Vec::from_iter(other.asked.split([' ', '→']));
-            other.fate != Fate::Failed
-                && matches!(words[..], ["put" | "write" | "cas", own, .., last] if Some(own) == key && last == value)
-        })
-    };
-    recording.expected.iter().filter_map(write).take(OPERATIONS).collect()
+    recording.expected.iter().filter_map(|value| write_of(recording, culprit, value)).take(OPERATIONS).collect()
+}
+
+/// Returns the last operation that may have written a value to the key of a read.
+pub(super) fn write_of<'a>(recording: &'a Recording, read: &Operation, value: &str) -> Option<&'a Operation> {
+    let key = read.asked.split(' ').nth(1);
+    let mut earlier = recording.operations.iter().filter(|other| Some(other.from) < read.to && !reads(other));
+    earlier.rfind(|other| {
+        let words = Vec::from_iter(other.asked.split([' ', '→']));
+        other.fate != Fate::Failed
+            && matches!(words[..], ["put" | "write" | "cas", own, .., last] if Some(own) == key && last == value)
+    })
 }
 
 /// The events that the violation names, and those of its operations.

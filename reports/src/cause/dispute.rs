@@ -9,8 +9,8 @@ use shaketable_sim::facts::view::Subject;
 
 use super::Failure;
 use super::column::{Column, Content, Held, Transition, content};
-use super::decisive::reads;
-use super::disagreement;
+use super::decisive::{reads, write_of};
+use super::{disagreement, lanes};
 use crate::recording::data::Edit;
 use crate::recording::{Fate, LaneAt, Name, Operation, Part, Place, Stop};
 
@@ -178,8 +178,36 @@ fn key_of_operations(failure: &Failure<'_>) -> Vec<Column> {
     keys.find(|columns| !columns.is_empty()).unwrap_or_default()
 }
 
-/// The log entries of the violation's latest updates.
+/// The log entries of the violation's latest updates, and the one that has overwritten them.
 fn entries_of_operations(failure: &Failure<'_>) -> Vec<Column> {
+    let mut columns = entries_of_updates(failure);
+    let overwrite = columns.first().and_then(|expected| overwriting_entry(failure, *expected));
+    columns.extend(overwrite.filter(|column| !columns.contains(column)));
+    columns
+}
+
+/// Returns an entry after the `expected` one that writes the value which the culprit has read, if
+/// the responding node has committed it.
+fn overwriting_entry(failure: &Failure<'_>, expected: Column) -> Option<Column> {
+    let Column::Index { log: own, index: first } = expected else { return None };
+    let read = failure.operations.iter().find(|it| it.part == Some(Part::Culprit) && reads(it))?;
+    let (write, served) = (write_of(failure.recording, read, read.answer.as_deref()?)?, failure.sender(read.to?)?);
+    let later = first + 1..=lanes::counter(failure, failure.lane(served), "commit", served)?;
+    let entry = |(event, edit): &(Place, Edit)| match *edit {
+        Edit::Entry { log, index, cell: Some(cell) } if log == own && *event <= served && later.contains(&index) => {
+            names(content(failure, cell), write).then_some(Column::Index { log, index })
+        }
+        _ => None,
+    };
+    // A later leader may have replaced the entry.
+    let is_kept = |column: &Column| {
+        let last = column.transitions(failure, served).iter().rev().find_map(|it| it.after.content());
+        last.is_some_and(|content| names(content, write))
+    };
+    failure.data.edits.iter().rev().filter_map(entry).find(is_kept)
+}
+
+fn entries_of_updates(failure: &Failure<'_>) -> Vec<Column> {
     let mut columns = Vec::new();
     let mut updates = Vec::from_iter(by_relevance(failure).into_iter().filter(|operation| !reads(operation)));
     updates.compact_sort_by_key(|update| update.fate != Fate::Ok);

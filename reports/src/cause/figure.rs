@@ -9,15 +9,12 @@ use super::contents::cut;
 use super::durability::is_durable;
 use super::frames::{self, Episode, Importance};
 use super::names::{MAX_VERSION, letter};
-use super::narration::{self, listed};
+use super::narration;
+use super::track::{Track, title};
 use super::{Failure, Lifeline, lanes, rounded};
-use crate::recording::data::Pledge;
 use crate::recording::{LaneAt, LaneKind, Place};
 
 const MAX_NODES: usize = 9;
-
-/// The most values of one column in the title.
-const TITLE_VALUES: usize = 4;
 
 /// The entries that are shown before and after a disputed one.
 const NEIGHBOURS: u64 = 1;
@@ -115,11 +112,13 @@ impl Frame {
 
 impl Figure {
     /// Returns the figure without the nodes that hold nothing of its subject, and are not `active`.
+    /// A lack of progress has no subject, and a node without any step may be its cause.
     pub(crate) fn without_bystanders(&self, is_active: &dyn Fn(LaneAt) -> bool) -> Figure {
         let holds =
             |row: &FrameRow| row.cells.iter().zip(&self.columns).any(|(cell, it)| it.is_subject && cell.is_some());
         let mut figure = self.clone();
-        for index in (0..self.lanes.len()).rev() {
+        let has_subject = self.columns.iter().any(|column| column.is_subject);
+        for index in (0..self.lanes.len()).rev().filter(|_| has_subject) {
             if !is_active(self.lanes[index]) && !self.frames.iter().any(|frame| holds(&frame.rows[index])) {
                 figure.lanes.remove(index);
                 figure.nodes.remove(index);
@@ -149,39 +148,6 @@ impl Figure {
 pub(crate) const SNAPSHOT: &str = "▪";
 
 const PROPOSED: &str = "?";
-
-/// A column with its history.
-struct Track<'a> {
-    column: Column,
-    is_subject: bool,
-    transitions: Vec<Transition<'a>>,
-}
-
-impl<'a> Track<'a> {
-    /// Returns whether a node has held a value, and holds none after `end`.
-    fn has_dropped(&self, lane: LaneAt, end: Place) -> bool {
-        self.held(lane, end) == Held::Nothing && self.until(lane, end).any(|it| it.after.content().is_some())
-    }
-
-    /// A node that has never had a value merely lags.
-    fn is_unanimous(&self, nodes: &[LaneAt], end: Place) -> bool {
-        let counts = |lane: &&LaneAt| match self.held(**lane, end) {
-            Held::Value(..) => true,
-            Held::Snapshot => false,
-            Held::Nothing => self.has_dropped(**lane, end),
-        };
-        let mut values = nodes.iter().filter(counts).map(|lane| self.held(*lane, end).content());
-        values.next().is_none_or(|first| first.is_some() && values.all(|other| other == first))
-    }
-
-    fn until(&self, lane: LaneAt, event: Place) -> impl Iterator<Item = &Transition<'a>> {
-        self.transitions.iter().rev().filter(move |it| it.lane == lane && it.event <= event)
-    }
-
-    fn held(&self, lane: LaneAt, event: Place) -> Held<'a> {
-        self.until(lane, event).next().map_or(Held::Nothing, |last| last.after)
-    }
-}
 
 pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
     let is_stall = failure.stall.is_some();
@@ -242,7 +208,7 @@ pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
         is_unanimous: tracks
             .iter()
             .filter(|it| it.is_subject && !matches!(it.column, Column::Ring(_)))
-            .all(|track| track.is_unanimous(&nodes, end)),
+            .all(|track| track.is_unanimous(failure, &nodes, end)),
         is_inspected: frames.iter().all(|it| {
             nodes.iter().all(|lane| failure.recording.code.disk(Place(it.event), failure.name(*lane)).is_some())
         }),
@@ -304,8 +270,8 @@ fn nodes(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> (Vec<LaneAt
     let is_shown = |lane: &LaneAt| has_data[lane.0 as usize] && recording.lane(*lane).kind == LaneKind::Node;
     let mut nodes: Vec<LaneAt> = (0..recording.lanes.len() as u32).map(LaneAt).filter(is_shown).collect();
     let named = failure.violation.against.iter().copied().chain([failure.shown, end]);
-    let actors: Vec<LaneAt> =
-        named.flat_map(|place| [Some(failure.lane(place)), recording.event(place).from]).flatten().collect();
+    let actors = named.flat_map(|place| [Some(failure.lane(place)), recording.event(place).from]);
+    let actors = Vec::from_iter(actors.chain(failure.stall.iter().map(|stall| stall.node)).flatten());
     let subject = || tracks.iter().filter(|track| track.is_subject && !matches!(track.column, Column::Ring(_)));
     let last_change = |lane: LaneAt| subject().filter_map(|track| Some(track.until(lane, end).next()?.event)).max();
     nodes.compact_sort_by_key(|lane| std::cmp::Reverse((actors.contains(lane), last_change(*lane))));
@@ -313,47 +279,6 @@ fn nodes(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> (Vec<LaneAt
     nodes.truncate(MAX_NODES);
     nodes.compact_sort();
     (nodes, omitted)
-}
-
-fn title(failure: &Failure<'_>, tracks: &[Track<'_>], end: Place) -> String {
-    let lanes = || (0..failure.recording.lanes.len() as u32).map(LaneAt);
-    let describe = |track: &Track<'_>| {
-        let mut holders: Vec<(Content<'_>, Vec<String>)> = Vec::new();
-        for (lane, content) in lanes().filter_map(|lane| Some((lane, track.held(lane, end).content()?))) {
-            let stored = track.until(lane, end).find(|it| it.changes_value());
-            let is_down = lanes::lifeline(failure, lane, end) == Lifeline::Down;
-            let doubt = match stored.filter(|stored| is_down && !is_durable(failure, stored, end)) {
-                Some(_) if failure.recording.code.disk(end, failure.name(lane)).is_some() => " (down, and unsynced)",
-                Some(_) => " (down, and perhaps unsynced)",
-                None => "",
-            };
-            let holder = format!("{}{doubt}", failure.name(lane));
-            match holders.iter_mut().find(|(known, _)| *known == content) {
-                Some((_, nodes)) => nodes.push(holder),
-                None => holders.push((content, vec![holder])),
-            }
-        }
-        let held = |(content, nodes): &(Content<'_>, Vec<String>)| {
-            let nodes = Vec::from_iter(nodes.iter().map(String::as_str));
-            let mut value = narration::value(failure, *content);
-            if track.column == Column::Pledge(Pledge::Vote) {
-                value = format!("for {value} in {} {}", failure.recording.epoch_name(), content.epoch);
-            }
-            format!("{value} on {}", listed(&nodes))
-        };
-        let mut values = Vec::from_iter(holders.iter().take(TITLE_VALUES).map(held));
-        values.extend(holders.get(TITLE_VALUES).map(|_| format!("{} more", holders.len() - TITLE_VALUES)));
-        let compacted = lanes().filter(|lane| track.held(*lane, end) == Held::Snapshot).map(|lane| failure.name(lane));
-        let compacted = Some(listed(&Vec::from_iter(compacted))).filter(|nodes| !nodes.is_empty());
-        values.extend(compacted.map(|nodes| format!("in a snapshot on {nodes}")));
-        let lacking = lanes().filter(|lane| track.has_dropped(*lane, end)).map(|lane| failure.name(lane));
-        let lacking = Some(listed(&Vec::from_iter(lacking))).filter(|nodes| !nodes.is_empty() && !values.is_empty());
-        values.extend(lacking.map(|nodes| format!("none on {nodes}")));
-        let values = if values.is_empty() { "on no node".to_owned() } else { values.join("; ") };
-        format!("{}: {values}", track.column.name(failure))
-    };
-    let subject = tracks.iter().filter(|track| track.is_subject && !matches!(track.column, Column::Ring(_)));
-    Vec::from_iter(subject.map(describe)).join(". ")
 }
 
 /// Turns values into cells, and collects the legend.

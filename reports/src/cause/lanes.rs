@@ -101,3 +101,17 @@ pub(super) fn successor(failure: &Failure<'_>, lane: LaneAt, place: Place) -> Op
     let mut leaders = (0..failure.recording.lanes.len() as u32).map(LaneAt).filter(leads);
     leaders.find(|other| epoch(*other) > epoch(lane)).filter(|_| leads(&lane))
 }
+
+/// Returns a counter of a node's state after an event.
+pub(super) fn counter(failure: &Failure<'_>, lane: LaneAt, field: &str, place: Place) -> Option<u64> {
+    failure.state(lane, field, place)?.parse().ok()
+}
+
+/// Returns whether a node is known to have applied all commits, and is no deposed leader.
+pub(super) fn is_current(failure: &Failure<'_>, lane: LaneAt, place: Place) -> bool {
+    let (recording, commit) = (failure.recording, failure.recording.fields.find("commit"));
+    let commits = recording.changes.iter().filter(|it| it.event <= place && Some(it.field) == commit);
+    let highest = commits.filter_map(|it| recording.values.word(it.value).parse::<u64>().ok()).max();
+    let own = ["applied", "commit"].into_iter().find_map(|field| counter(failure, lane, field, place));
+    successor(failure, lane, place).is_none() && own > Some(0) && own >= highest
+}

@@ -9,6 +9,7 @@
 //! - [`completion`] adds the steps that these rely on, and [`code`] their fields and lines.
 //! - [`mod@inspection`] asks a repetition of the run for those fields, and for [`durability`].
 //! - [`figure`] draws that history in a few [`frames`]; [`narration`] describes its changes.
+//! - [`track`] follows one of its columns, and says on what the nodes differ.
 //! - [`acknowledgement`] finds a response that has vouched for a lost write.
 //! - [`ranking`] fills the remaining rows with the events that are causally closest to these
 //!   and carry the most [`information`]; [`logs`] ranks the output of programs.
@@ -48,6 +49,7 @@ mod steps;
 mod summary;
 #[cfg(test)]
 mod tests;
+mod track;
 
 use std::collections::BTreeMap;
 
@@ -104,6 +106,8 @@ pub(crate) struct Row {
     pub(crate) step: Option<(usize, String)>,
     /// The part of that explanation which a short form may omit.
     pub(crate) aside: String,
+    /// The paths of its changed fields to which an earlier step has added.
+    pub(crate) shared_fields: Vec<String>,
     pub(crate) weight: Weight,
     /// The state of each of the [lanes](Explanation::lanes) after the event.
     pub(crate) lifelines: Vec<Lifeline>,
@@ -325,6 +329,7 @@ pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
     for row in &mut rows {
         (row.step, row.aside) = (steps.of(row), steps.aside(row));
+        row.shared_fields = completion::shared_fields(&failure, &slice, row.event);
         row.weight =
             slice[&row.event].iter().map(|reason| reason.weight(&failure, row.event)).max().unwrap_or(Weight::Context);
         if let Some((why, step)) = requests::describe(&failure, row).zip(row.step.as_mut()) {

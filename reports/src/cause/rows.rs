@@ -56,6 +56,7 @@ pub(super) fn row(failure: &Failure<'_>, place: Place) -> Row {
         effects: describe_effects(failure, place, &line),
         step: None,
         aside: String::new(),
+        shared_fields: Vec::new(),
         weight: super::Weight::Context,
         lifelines: Vec::new(),
     };

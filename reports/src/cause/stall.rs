@@ -9,15 +9,18 @@ use shaketable_sim::facts::view::Subject;
 use super::column::Column;
 use super::decisive::{Chosen, Reason, add, elects, reads};
 use super::narration::listed;
-use super::{Failure, dependence, faults};
+use super::{Failure, dependence, faults, lanes};
 use crate::recording::data::Edit;
-use crate::recording::{Event, Fate, LaneAt, LaneKind, Name, Place};
+use crate::recording::{Event, Fate, LaneAt, LaneKind, Name, Place, Stop};
 
 /// Events that happen only once fill the steps up to this number.
 const MIN_KINDS: usize = 5;
 
 /// The most faults among the steps, apart from those that remain.
 const FAULTS: usize = 3;
+
+/// The most nodes whose campaigns, and the most whose crashes, are added to the steps.
+const NODES: usize = 2;
 
 /// The most uncommitted entries in the figure.
 const ENTRIES: usize = 2;
@@ -85,6 +88,29 @@ impl Stall {
         for band in needed.chain(faults::remaining(failure)) {
             add(chosen, failure.impact(band), Reason::Fault);
         }
+        let nodes = || (0..recording.lanes.len() as u32).map(LaneAt);
+        let campaigns = nodes().filter_map(|node| self.open_campaign(failure, node));
+        campaigns.take(NODES).for_each(|place| add(chosen, place, Reason::Prepares));
+        let crashes = nodes().filter_map(|node| self.setback(failure, node));
+        crashes.take(NODES).for_each(|place| add(chosen, place, Reason::Fault));
+    }
+
+    /// Returns the event before the heal since which a running node has been a candidate.
+    fn open_campaign(&self, failure: &Failure<'_>, node: LaneAt) -> Option<Place> {
+        let (recording, role) = (failure.recording, failure.recording.fields.find("role")?);
+        let mut roles = recording.changes.iter().filter(|it| it.field == role && it.event <= failure.shown);
+        let last = roles.rfind(|it| failure.lane(it.event) == node)?;
+        let is_open = recording.values.word(last.value) == "candidate" && Some(last.event) < self.heal;
+        (is_open && lanes::stop(failure, node, failure.shown).is_none()).then_some(last.event)
+    }
+
+    /// Returns the last crash of a node whose commit index is lower than at the last progress.
+    fn setback(&self, failure: &Failure<'_>, node: LaneAt) -> Option<Place> {
+        let (begin, end) = (self.last_progress?, failure.shown);
+        let commit = |place: Place| lanes::counter(failure, node, "commit", place);
+        let crashes = failure.recording.down.iter().filter(|down| down.lane == node && down.why == Stop::Crash);
+        let last = crashes.map(|down| down.event).rfind(|crash| (begin..=end).contains(crash));
+        last.filter(|_| commit(end) < commit(begin))
     }
 
     /// Returns the columns of the figure: the counters, and the entries that are next to commit.

@@ -274,7 +274,11 @@ impl<'a> Steps<'a> {
         let node = failure.name(lane);
         let how = match (failure.kind(place), recording.event(place).from) {
             ("request", _) if !recording.event(place).detail.contains("{\"send\":") => {
-                " from its local state, without contacting another node".to_owned()
+                // A lease allows a local response, so that is suspect only if the node may lag.
+                match lanes::is_current(failure, lane, place) {
+                    true => " at once".to_owned(),
+                    false => " from its local state, without contacting another node".to_owned(),
+                }
             }
             ("message", Some(from)) => {
                 let line = failure.line(place);

@@ -68,7 +68,7 @@ fn row(recording: &Recording, row: &Row) -> Value {
         "effects": row.effects,
         "step": row.step.as_ref().map(|(number, _)| number),
         "why": row.step.as_ref().map(|(_, why)| why),
-        "fields": row.step.as_ref().map(|_| code::fields(recording, row.event, true)).unwrap_or_default(),
+        "fields": row.step.as_ref().map(|_| code::fields(recording, row, true)).unwrap_or_default(),
         "sources": row.step.as_ref().map(|_| code::sources(recording, row.event)).unwrap_or_default(),
         "lifelines": row.lifelines.iter().map(lifeline).collect::<Vec<_>>(),
     })

@@ -53,7 +53,7 @@ fn fields(recording: &Recording, row: &Row, has_times: bool) -> Vec<String> {
             || why.contains(plain.trim_start_matches("role."))
             || role.is_some_and(|role| why.contains(&format!("becomes {role}")))
     };
-    code::fields(recording, row.event, has_times).into_iter().filter(|field| !is_told(field)).collect()
+    code::fields(recording, row, has_times).into_iter().filter(|field| !is_told(field)).collect()
 }
 
 /// Returns the line and the name of each effect. Syncs and timers count only if `has_all`, or if

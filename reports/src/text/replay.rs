@@ -39,6 +39,9 @@ const BRIEF_TIMELINE: usize = 3;
 /// The lines of a brief report, unless its steps need more.
 const HEIGHT: usize = 55;
 
+/// The beginning of the hint that ends the story of a violated rule of consensus.
+const OPT_OUT: &str = "if the nodes are not one consensus group";
+
 /// A violation on one screen: the failure, its key events, and the summary of the run.
 pub fn brief_replay(replayed: &Replayed, recording: &Recording, columns: usize, style: Style) -> Option<String> {
     let (Verdict::Violation(violation), explanation) = (&replayed.verdict, explain(recording)?) else {
@@ -109,7 +112,10 @@ fn heading(violation: &Violation, explanation: &Explanation, brevity: Brevity, s
     // The steps have the earlier events too, and the figure the states of the nodes.
     let is_repeated = |line: &str| line.starts_with("earlier, ") || figure.is_some() && line.starts_with("nodes: ");
     let is_kept = |line: &&String| brevity == Brevity::Full || !is_repeated(line);
-    head.lines("details", &Vec::from_iter(details.iter().filter(is_kept).cloned()));
+    // The way to disable a rule says nothing about this failure. It is last, and gives way early.
+    let (hints, facts): (Vec<_>, Vec<_>) = details.iter().filter(is_kept).partition(|line| line.starts_with(OPT_OUT));
+    let hints = hints.into_iter().filter(|_| brevity < Brevity::NoLanes);
+    head.lines("details", &Vec::from_iter(facts.into_iter().chain(hints).cloned()));
     head.text()
 }
 

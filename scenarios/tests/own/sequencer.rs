@@ -12,11 +12,14 @@ use shaketable::view::{Cell, Subject, View};
 use shaketable::{Ctx, Message, NoInvariants, Node, NodeId, OpId, Program, Protocol, Recovered, RequestId, sessions};
 
 use crate::common::{assert_contains, folder};
+use crate::election;
 
 /// Set if this target runs as the program of the sequencer.
 pub(crate) const WITHIN: &str = "SHAKETABLE_SEQUENCER";
 
-pub(crate) const TESTS: [(&str, fn()); 4] = [
+pub(crate) const TESTS: [(&str, fn()); 6] = [
+    ("the_field_that_two_steps_share_comes_first", the_field_that_two_steps_share_comes_first),
+    ("the_way_to_disable_a_rule_gives_way_to_the_facts", the_way_to_disable_a_rule_gives_way_to_the_facts),
     ("the_cause_is_never_a_harmless_message", the_cause_is_never_a_harmless_message),
     ("a_harmless_write_makes_no_entry_synced", a_harmless_write_makes_no_entry_synced),
     ("only_a_named_subject_is_disputed", only_a_named_subject_is_disputed),
@@ -139,20 +142,24 @@ pub(crate) fn program() -> Program {
             let is_violated = nodes.iter().flatten().any(|server| too_long(server));
             if is_violated { Err((Subject::Index(2), "too long".to_owned())) } else { Ok(()) }
         });
-    Program::new().protocol(protocol)
+    Program::new().protocol(protocol).protocol(election::protocol())
 }
 
 /// Replays a scenario with these invariants, and returns all output.
 fn replay(test: &str, protocol: &str, invariants: &str, options: &[&str]) -> String {
-    let directory = folder(test);
     let scenario = format!(
         "protocol = '{protocol}'\nnodes = 3\nduration = '3s'\ndisk = {{ sync = '60ms' }}\n\
          check = {{ invariants = {invariants} }}\n\
          [[fault]]\ncrash = {{ node = 'n1', every = ['500ms', '900ms'], for = '100ms', disk = 'lose-unsynced' }}\n"
     );
+    replay_in_columns(test, &scenario, options, "200")
+}
+
+fn replay_in_columns(test: &str, scenario: &str, options: &[&str], columns: &str) -> String {
+    let directory = folder(test);
     fs::write(directory.join("it.toml"), scenario).expect("a file");
     let mut command = Command::new(env::current_exe().expect("this program"));
-    command.args(["replay", "it.toml"]).args(options).current_dir(directory).env(WITHIN, "1").env("COLUMNS", "200");
+    command.args(["replay", "it.toml"]).args(options).current_dir(directory).env(WITHIN, "1").env("COLUMNS", columns);
     let output = command.output().expect("the program runs");
     String::from_utf8([output.stdout, output.stderr].concat()).expect("text")
 }
@@ -186,8 +193,12 @@ fn a_harmless_write_makes_no_entry_synced() {
 
 fn only_a_named_subject_is_disputed() {
     let screen = |invariant: &str| replay("subjects", "sequencer", &format!("['{invariant}']"), &["--seed=0"]);
-    assert_contains(&screen("named"), &["disputed    index 1: "]);
-    assert_contains(&screen("named-among"), &["disputed    index 2: "]);
+    for (invariant, title) in [("named", "index 1: "), ("named-among", "index 2: ")] {
+        let figure = &json("subjects", "sequencer", &format!("['{invariant}']"), 0)["figure"];
+        assert!(figure["is-disputed"] == true && figure["title"].to_string().contains(title), "{figure}");
+        // The other nodes merely lag.
+        assert!(!screen(invariant).contains("disputed"));
+    }
     let guess = screen("plain");
     assert!(guess.contains("recent data index 9: ") && !guess.contains("disputed"), "{guess}");
 }
@@ -200,4 +211,20 @@ fn a_step_has_its_fields_its_lines_and_a_breakpoint() {
     let parts = ["Propose", "changed     log […] → […, (", "own/sequencer.rs:", " send Entries", "'tbreak ", &stop];
     assert_contains(&step(&last["step"].to_string()), &parts);
     assert_contains(&step("99"), &[&format!("there is no step 99: the explanation has {} step", last["step"])]);
+}
+
+const ELECTION: &str = "protocol = 'election'\nnodes = 3\nduration = '1s'";
+
+fn the_field_that_two_steps_share_comes_first() {
+    let screen = replay_in_columns("shared-field", ELECTION, &["--seed=0"], "200");
+    assert_contains(&screen, &["changes the same field", "], won false → true"]);
+    assert!(!screen.contains("Δ won"), "{screen}");
+}
+
+fn the_way_to_disable_a_rule_gives_way_to_the_facts() {
+    let screen = |columns: &str| replay_in_columns("opt-out", ELECTION, &["--seed=0"], columns);
+    let (wide, narrow) = (screen("200"), screen("40"));
+    let details = wide.split("\n\n").next().unwrap_or_default();
+    assert!(details.contains("invariant: ") && details.ends_with("`consensus = false` in [check]"), "{wide}");
+    assert!(narrow.contains("invariant: ") && !narrow.contains("`consensus"), "{narrow}");
 }
