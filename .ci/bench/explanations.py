@@ -28,10 +28,10 @@ MAX_SEARCHED = 1000  # The latest unnumbered events that are tried, one run each
 def shrunk_case(scenario: Path, mode: str, runs: int) -> Path | None:
     """Shrinks the first failure of a scenario, if it has one, unless an earlier start has done that."""
     case = WORK / f"{scenario.stem}-{mode.split()[0]}-{runs}.toml"
-    options = [scenario, *MODES[mode], "--jobs=1"]
+    options: list[str | Path] = [scenario, *MODES[mode], "--jobs=1"]
     if not case.exists():
-        search = [binary(), "run", *options, "--fail-fast", "--format=json", "--out", WORK / "out"]
-        sweep = json.loads(measure(search).stdout)
+        search = measure([binary(), "run", *options, "--fail-fast", "--format=json", "--out", WORK / "out"])
+        sweep = json.loads(search.stdout)
         for violation in sweep["scenarios"][0]["violations"][:1]:
             measure([binary(), "shrink", *options, f"--seed={violation['seed']}", f"--runs={runs}", "--to", case])
     return case if case.exists() else None

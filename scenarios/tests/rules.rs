@@ -15,14 +15,15 @@ const STALE: &str = "protocol = 'raft/local-reads'\nduration = '4s'\nseeds = '0.
 #[track_caller]
 fn violates(directory: &Path, arguments: &str, signature: &str) -> Value {
     let result = json_in(directory, &format!("run {arguments} --out out"))["scenarios"][0].take();
-    let found = Vec::from_iter(result["violations"].as_array().unwrap().iter().map(|it| it["signature"].as_str()));
+    let found =
+        Vec::from_iter(result["violations"].as_array().expect("a list").iter().map(|it| it["signature"].as_str()));
     assert_eq!(found, [Some(signature)], "{arguments}");
     result
 }
 
 fn saved_case(directory: &Path, result: &Value) -> String {
-    fs::read_to_string(directory.join(result["violations"][0]["page"].as_str().unwrap()).with_extension("toml"))
-        .unwrap()
+    fs::read_to_string(directory.join(result["violations"][0]["page"].as_str().expect("a path")).with_extension("toml"))
+        .expect("the case is saved")
 }
 
 #[test]
