@@ -79,8 +79,8 @@ fn recent_restart(failure: &Failure<'_>, step: Place) -> Option<[(Place, Reason)
     has_heard.then_some([(crash.event, Reason::Fault), (boot, Reason::Restart)])
 }
 
-/// Returns the events that explain a message: the one that has set the timer which sends it, and the
-/// one that has made the epochs of its sender and its receiver differ.
+/// Returns the events that explain a message: the one that has set the timer which sends it, and
+/// the one that has made the epochs of its sender and its receiver differ.
 fn preparations(failure: &Failure<'_>, sent: Place, receipt: Place) -> impl Iterator<Item = Place> {
     let recording = failure.recording;
     let setter = recording.event(sent).cause.filter(|_| failure.kind(sent) == "timer");
