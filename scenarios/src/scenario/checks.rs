@@ -74,7 +74,7 @@ impl Scenario {
         rules.map(|rule| format!("invariant/{}", rule.name)).filter(|name| !covers(sought, name)).collect()
     }
 
-    /// Adds those rules to `disable`, so that `[check]` alone decides a run, and its cases state it.
+    /// Adds those rules to `disable`, so that `[check]` alone decides a run and its cases.
     pub(super) fn disable_rules_before_its_violation(&mut self) {
         for name in self.rules_before_its_violation() {
             if !self.plan.disables(&name) {
