@@ -31,78 +31,79 @@ const WORKLOADS: [&str; 10] = [
 #[group(requires = "bin")]
 #[command(next_help_heading = "Maelstrom nodes (the options of `maelstrom test`)")]
 pub(crate) struct MaelstromTest {
-    /// Test this Maelstrom node instead of scenario files; positional arguments are passed to it
+    /// Test this Maelstrom node instead of scenario files, and pass the positional arguments to it
     ///
-    /// `--bin FILE --help` lists the other options of `maelstrom test`. They are translated into a
-    /// scenario file in the output directory.
+    /// `--bin FILE --help` lists the other options of `maelstrom test`. Shaketable translates them
+    /// into a scenario file, which it writes to the output directory.
     #[arg(long, value_name = "FILE")]
     pub(crate) bin: Option<PathBuf>,
 
-    /// Workload
+    /// Run this workload of Maelstrom
     #[arg(short, long, default_value = "lin-kv", value_parser = WORKLOADS, value_name = "NAME")]
     pub(crate) workload: String,
 
-    /// Number of nodes, named from n0 [default: five, named from n1]
+    /// Start this many nodes, whose names begin with n0 [default: five nodes, n1 to n5]
     #[arg(long, value_parser = number_in::<u64>(1..=100), value_name = "N")]
     pub(crate) node_count: Option<u64>,
 
-    /// Duration of the workload, excluding recovery and final reads
+    /// Run the workload for this time, which excludes the recovery and the final reads
     #[arg(long, default_value = "60", value_parser = positive, value_name = "SECONDS")]
     pub(crate) time_limit: u64,
 
-    /// Requests per second, across all clients
+    /// Send this many requests per second from all clients together
     #[arg(long, default_value = "5", value_parser = positive, value_name = "N")]
     pub(crate) rate: u64,
 
-    /// Number of clients, such as `10`, or `2n` for two per node [default: 1n]
+    /// Use this many clients, such as `10`, or `2n` for two per node [default: 1n]
     #[arg(long, value_parser = concurrency, value_name = "N")]
     pub(crate) concurrency: Option<Concurrency>,
 
-    /// Mean latency between nodes
+    /// Delay the messages between nodes by this time on average
     #[arg(long, default_value = "0", value_parser = number_in::<u64>(0..=MILLION), value_name = "MILLISECONDS")]
     pub(crate) latency: u64,
 
-    /// Distribution of the latency [default: constant]
+    /// Sample the latency from this distribution [default: constant]
     #[arg(long, value_enum, value_name = "SHAPE")]
     pub(crate) latency_dist: Option<Distribution>,
 
-    /// Faults to inject, separated by commas
+    /// Inject these faults, separated by commas
     #[arg(long, value_enum, value_delimiter = ',', value_name = "FAULTS")]
     pub(crate) nemesis: Vec<Nemesis>,
 
-    /// Mean time between the start and the end of a fault, and until the next one [default: 10]
+    /// Let each fault, and each pause between two faults, last this long on average [default: 10]
     #[arg(long, value_parser = positive, value_name = "SECONDS")]
     pub(crate) nemesis_interval: Option<u64>,
 
-    /// Neighbors to suggest to the nodes of `broadcast` [default: grid]
+    /// In the workload `broadcast`, tell the nodes their neighbours in this topology [default:
+    /// grid]
     #[arg(long, value_parser = names(TOPOLOGIES), value_name = "NAME")]
     pub(crate) topology: Option<String>,
 
-    /// Fraction of operations that must succeed: `total`, or a number from 0 to 1
+    /// Require this fraction of the operations to succeed: a number from 0 to 1, or `total` for all
     #[arg(long, value_parser = availability, value_name = "FRACTION")]
     pub(crate) availability: Option<Ppm>,
 
-    /// Isolation levels to check, separated by commas [default: strict-serializable]
+    /// Check these isolation levels, separated by commas [default: strict-serializable]
     #[arg(long, value_parser = names(ISOLATION_LEVELS), value_delimiter = ',', value_name = "MODELS")]
     pub(crate) consistency_models: Vec<String>,
 
-    /// Number of keys in use at a time [default: 3; for `lin-kv`, one per 2n clients]
+    /// Use this many keys at a time [default: 3; for `lin-kv`, one for every 2n clients]
     #[arg(long, value_parser = number_in::<u64>(1..=10_000), value_name = "N")]
     pub(crate) key_count: Option<u64>,
 
-    /// Maximum number of reads and writes in a transaction [default: 4]
+    /// Put at most this many reads and writes into a transaction [default: 4]
     #[arg(long, value_parser = number_in::<u64>(1..=20), value_name = "N")]
     pub(crate) max_txn_length: Option<u64>,
 
-    /// Number of writes after which a key is replaced [default: 16]
+    /// Replace a key by a new one after this many writes [default: 16]
     #[arg(long, value_parser = number_in::<u64>(1..=MILLION), value_name = "N")]
     pub(crate) max_writes_per_key: Option<u64>,
 
-    /// Number of seeds to run [default: 1]
+    /// Run this many seeds [default: 1]
     #[arg(long, value_parser = number::<NonZeroU64>, value_name = "N")]
     pub(crate) test_count: Option<NonZeroU64>,
 
-    /// Print the scenario instead of running it; save it in the working directory
+    /// Print the scenario instead of running it; its paths are relative to the working directory
     #[arg(long)]
     pub(crate) print_scenario: bool,
 

@@ -22,11 +22,11 @@ pub(crate) use search::Search;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Display")]
 pub(crate) struct Look {
-    /// Colour the output
+    /// Choose when to colour the output
     #[arg(long, global = true, value_enum, default_value_t = When::Auto, env = "SHAKETABLE_COLOR", value_name = "WHEN")]
     pub(crate) color: When,
 
-    /// Show progress on stderr as a bar or as lines
+    /// Choose how to show the progress on stderr
     #[arg(long, global = true, value_enum, default_value_t = Show::Auto, env = "SHAKETABLE_PROGRESS", value_name = "HOW")]
     pub(crate) progress: Show,
 
@@ -38,17 +38,18 @@ pub(crate) struct Look {
 /// Level of detail in text for people.
 #[derive(Args, Debug)]
 pub(crate) struct Details {
-    /// Print the fault and coverage counters, and one line per scenario even in large sweeps
+    /// Print the counters of faults and coverage, and a line for each scenario even if there are
+    /// many
     #[arg(long)]
     pub(crate) details: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug, Default)]
 pub(crate) enum Format {
-    /// Human-readable text
+    /// Print text for people
     #[default]
     Human,
-    /// A single JSON object
+    /// Print one JSON object
     Json,
 }
 
@@ -73,13 +74,13 @@ impl Format {
 /// Selects one run of a file.
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct Which {
-    /// Seed to run, such as `7` [default: the saved case's seed]
+    /// Run this seed, such as `7` [default: the seed of the saved case]
     #[arg(long, value_parser = number_in::<u64>(0..=u64::MAX - 1), value_name = "N")]
     pub(crate) seed: Option<u64>,
 
-    /// Fault generation strategy that produced the run
+    /// Generate the seed's faults with this strategy, as the command that found the failure did
     ///
-    /// Omit this for a saved case, whose faults are already fixed.
+    /// A saved case does not need this option, because it lists its faults.
     #[arg(long, value_enum, default_value_t, value_name = "HOW")]
     pub(crate) strategy: Strategy,
 }

@@ -31,9 +31,9 @@ impl ValueEnum for Search {
         match self {
             Search::Drawn(strategy) => strategy.to_possible_value(),
             Search::Guided => {
-                let help = "For programs: like `auto`, but also tries every fault pattern, crash site, lost \
-                     response and pair of concurrent requests, and branches at rare events. For Rust protocols: the \
-                     same as `pct`";
+                let help = "For programs, generate faults like `auto`, also try every fault pattern, crash site, lost \
+                     response and pair of concurrent requests, and branch off new runs at rare events; for Rust \
+                     protocols, do the same as `pct`";
                 Some(PossibleValue::new("guided").help(help))
             }
         }

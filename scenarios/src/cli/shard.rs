@@ -12,27 +12,27 @@ use crate::sweep::shards::Shard;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Shards")]
 pub(crate) struct Part {
-    /// Run one shard, such as `3/16`, and save its results for `shaketable merge`
+    /// Run only one part of the seeds, such as `3/16`, and save its results for `shaketable merge`
     ///
-    /// A shard with a failing run saves its results too, and exits with 1. Only `merge` gives the
-    /// result of all shards.
+    /// A shard exits with 1 if one of its runs fails, and still saves its results. Only `merge`
+    /// gives the result of all shards together.
     #[arg(long, conflicts_with_all = ["shard_index", "shard_count"], value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
 
-    /// Environment variable that holds the shard index, such as `JOB_COMPLETION_INDEX`
+    /// Read the shard's index from this environment variable, such as `JOB_COMPLETION_INDEX`
     ///
-    /// For batch systems that number their tasks.
+    /// Use this option with a batch system that numbers its tasks.
     #[arg(long, requires = "shard_count", value_name = "VAR")]
     pub(crate) shard_index: Option<String>,
 
-    /// Number of shards, such as `16`
+    /// With `--shard-index`, divide the seeds into this many shards, such as `16`
     ///
-    /// Do not read this from the batch system: a scheduler may report a different count to a
-    /// resubmitted task.
+    /// Write a fixed number, because a batch system may report a different count to a resubmitted
+    /// task.
     #[arg(long, requires = "shard_index", value_parser = number::<NonZeroU32>, value_name = "N")]
     pub(crate) shard_count: Option<NonZeroU32>,
 
-    /// Value of the index variable for the first shard
+    /// With `--shard-index`, count the shards from this number
     #[arg(long, default_value_t = 0, value_parser = number_in::<u32>(0..=1), value_name = "0|1")]
     pub(crate) shard_base: u32,
 }

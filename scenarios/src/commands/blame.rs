@@ -47,7 +47,7 @@ use crate::trace::active_faults::faults_within;
 
 #[derive(Args, Debug)]
 pub(crate) struct Blame {
-    /// Saved case or scenario
+    /// Take the run from this saved case or scenario
     #[arg(value_name = "FILE")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
@@ -56,11 +56,11 @@ pub(crate) struct Blame {
     #[command(flatten)]
     pub(crate) which: Which,
 
-    /// Number of continuations to run from each event [default: 100; for programs, 8]
+    /// Run this many continuations from each selected event [default: 100; for programs, 8]
     #[arg(long, value_parser = number_in::<u64>(1..=1_000_000), value_name = "N")]
     pub(crate) samples: Option<u64>,
 
-    /// Maximum number of events at which to fork the run [default: 64; for programs, 6]
+    /// Fork the run at no more than this many events [default: 64; for programs, 6]
     #[arg(long, value_parser = number::<usize>, value_name = "N")]
     pub(crate) points: Option<usize>,
 
@@ -68,13 +68,13 @@ pub(crate) struct Blame {
     #[arg(long = "for", default_value = "2min", value_name = "TIME")]
     pub(crate) lasting: Span,
 
-    /// Number of parallel runs [default: one per core]
+    /// Simulate this many runs in parallel [default: one per core]
     ///
-    /// Does not affect the result unless the time limit is reached.
+    /// The result does not depend on this number, unless the time limit is reached.
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 

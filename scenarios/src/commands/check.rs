@@ -33,26 +33,26 @@ use crate::scenario::history_files;
 #[derive(Args, Debug)]
 #[command(after_long_help = about())]
 pub(crate) struct Check {
-    /// Histories to check: files, directories, or `-` for stdin
+    /// Check the histories in these files or directories; `-` reads one from stdin
     ///
-    /// Files may be gzip-compressed. Directories are searched recursively for *.ndjson, *.jsonl,
-    /// *.json, *.edn, *.log, *.txt, *.csv, *.tsv and *.jepsen. A test in Jepsen's store, or a
-    /// report of etcd's robustness tests, is one history.
+    /// Files may be compressed with gzip. Directories are searched recursively for *.ndjson,
+    /// *.jsonl, *.json, *.edn, *.log, *.txt, *.csv, *.tsv and *.jepsen. The directory of a Jepsen
+    /// test, or of a report of etcd's robustness tests, counts as one history.
     #[arg(required = true, value_name = "PATH")]
     pub(crate) paths: Vec<PathBuf>,
 
-    /// Model of the data type, such as `cas-register`
+    /// Check the operations against this model of a data type, such as `cas-register`
     ///
-    /// Defaults to the model named in the history, or else the model that supports all invoked
-    /// operations.
+    /// The default is the model that the history names. If it names none, the default is the model
+    /// that has all of its operations.
     #[arg(long, value_parser = model_parser(), value_name = "MODEL")]
     pub(crate) model: Option<&'static Model>,
 
-    /// Format of the histories [default: detected from the start of each file]
+    /// Read the histories in this format [default: detected from the start of each file]
     #[arg(long, value_enum, value_name = "FORMAT")]
     pub(crate) input: Option<source::Format>,
 
-    /// Whether to read values as key-value pairs when events have no `key`
+    /// Choose whether to read the values as key-value pairs if the events have no `key`
     #[arg(long, value_enum, default_value_t, value_name = "WHEN")]
     pub(crate) keyed: Keyed,
 
@@ -62,46 +62,47 @@ pub(crate) struct Check {
 
     /// In Jepsen logs, treat a `cas` that failed without a reason as having found another value
     ///
-    /// By default, a failed operation only had no effect.
+    /// Without this option, a failed operation had no effect, and says nothing about the value.
     #[arg(long)]
     pub(crate) strict_cas: bool,
 
-    /// Initial value of every register and map entry, such as `0` [default: nil]
+    /// Let every register and map entry start with this value, such as `0` [default: nil]
     ///
-    /// Counters always start at 0, and collections empty.
+    /// Counters always start at 0, and collections always start empty.
     #[arg(long, value_parser = parse_value, allow_hyphen_values = true, value_name = "VALUE")]
     pub(crate) initial: Option<Value>,
 
-    /// Consistency level that determines the exit code [default: `linearizable`, or
+    /// Let this consistency level decide the exit code [default: `linearizable`, or
     /// `strict-serializable` for transactions]
     #[arg(long, value_parser = level_parser(), value_name = "LEVEL")]
     pub(crate) level: Option<&'static str>,
 
-    /// Per-key consistency to assume for `rw-register`, to detect more anomalies
+    /// For the model `rw-register`, assume this consistency of each key, which reveals more
+    /// anomalies
     ///
-    /// Without an assumption, the version order is inferred from the values alone. If the
-    /// assumption is false, the result is meaningless.
+    /// Without an assumption, the checker infers the order of a key's versions from the values
+    /// alone. If the assumption is false, the result is meaningless.
     #[arg(long, value_enum, value_name = "WHAT")]
     pub(crate) assume: Vec<Assume>,
 
-    /// Maximum number of states to visit per history
+    /// Visit at most this many states in the search of each history
     ///
     /// If the limit is exceeded, the result is inconclusive.
     #[arg(long, default_value_t = 50_000_000, value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
     pub(crate) budget_states: u64,
 
-    /// Maximum memory to use per history, such as `64MB` or `2GiB`
+    /// Use at most this much memory for the search of each history, such as `64MB` or `2GiB`
     ///
     /// If the limit is exceeded, the result is inconclusive. The history itself needs additional
     /// memory.
     #[arg(long, default_value = "1GB", value_parser = parse_size, value_name = "SIZE")]
     pub(crate) budget_bytes: u64,
 
-    /// Maximum diagram width, in columns [default: the terminal width, or 80]
+    /// Draw diagrams at most this many columns wide [default: the width of the terminal, or 80]
     #[arg(long, value_parser = number_in::<u16>(NARROWEST..=WIDEST), value_name = "N")]
     pub(crate) width: Option<u16>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 

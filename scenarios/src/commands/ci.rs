@@ -30,38 +30,38 @@ use crate::sweep::case_store::Cases;
 
 #[derive(Args, Debug)]
 pub(crate) struct CiArgs {
-    /// Scenario files and regression cases, or directories that contain them
+    /// Run the scenarios and regression cases in these files or directories
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Stop after this time, such as `10min`
     ///
-    /// Regression cases run first, then each scenario's configured seeds, then fresh seeds. The
-    /// result is inconclusive if time runs out before all configured seeds have run.
+    /// The regression cases run first, then the seeds that each scenario states, and then fresh
+    /// seeds. The result is inconclusive if the time runs out before all stated seeds have run.
     #[arg(long = "for", value_name = "TIME")]
     pub(crate) lasting: Option<Span>,
 
-    /// Also run fresh seeds derived from this string, such as a commit hash
+    /// Also run fresh seeds, which are derived from this text, such as a commit hash
     ///
     /// Only scenarios that are expected to pass get fresh seeds.
     #[arg(long, env = "SHAKETABLE_FRESH_FROM", value_parser = name_of_a_change, value_name = "TEXT")]
     pub(crate) fresh_from: Option<String>,
 
-    /// Maximum number of fresh seeds per scenario
+    /// Run at most this many fresh seeds of each scenario
     ///
-    /// By default, as many as the time limit allows; without `--for`, as many as the scenario's
-    /// configured seeds.
+    /// With `--for`, the default is as many as the time allows. Otherwise, it is as many seeds as
+    /// the scenario states.
     #[arg(long, requires = "fresh_from", value_parser = number_in::<u64>(1..=1_000_000_000), value_name = "N")]
     pub(crate) fresh: Option<u64>,
 
-    /// Number of seeds to run in parallel [default: one per core]
+    /// Simulate this many runs in parallel [default: one per core]
     ///
-    /// Does not affect the results.
+    /// The results do not depend on this number.
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
 
-    /// Output format; `SHAKETABLE_FORMAT=json` changes the default
+    /// Choose the output format; with `SHAKETABLE_FORMAT=json`, the default is `json`
     #[arg(long, value_enum, default_value_t = default_format(), env = "SHAKETABLE_CI_FORMAT")]
     pub(crate) format: CiFormat,
 
@@ -78,7 +78,7 @@ pub(crate) struct CiArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) summary: Option<PathBuf>,
 
-    /// Output directory for the saved cases of failing runs
+    /// Save the cases of failing runs in this directory
     #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
     pub(crate) out: PathBuf,
 
@@ -91,13 +91,13 @@ pub(crate) struct CiArgs {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 pub(crate) enum CiFormat {
-    /// Human-readable text
+    /// Print text for people
     Human,
-    /// JUnit XML
+    /// Print JUnit XML
     Junit,
-    /// A single JSON object
+    /// Print one JSON object
     Json,
-    /// Human-readable text, plus GitHub annotations on the lines of scenario files
+    /// Print text for people, and GitHub annotations for the lines of the scenario files
     Github,
 }
 

@@ -36,11 +36,11 @@ use crate::sweep::{Choice, Task, sweep};
 
 #[derive(Args, Debug)]
 pub(crate) struct Demo {
-    /// Output directory for the saved case and its HTML page
+    /// Save the case and its HTML page in this directory
     #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
     pub(crate) out: PathBuf,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 }

@@ -27,44 +27,44 @@ use crate::trace::traced_run::{TracedRun, is_trace, record, recorded};
 
 #[derive(Args, Debug)]
 pub(crate) struct Diff {
-    /// First run: a trace, a saved case or a scenario
+    /// Take the first run from this trace, saved case or scenario
     #[arg(value_name = "A")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) one: PathBuf,
 
-    /// Second run [default: the first file again]
+    /// Take the second run from this file [default: the first file]
     #[arg(value_name = "B")]
     pub(crate) other: Option<PathBuf>,
 
     #[command(flatten)]
     pub(crate) which: Which,
 
-    /// Seed of the second run, such as `8` [default: the first run's seed]
+    /// Use this seed for the second run, such as `8` [default: the seed of the first run]
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
     pub(crate) other_seed: Option<u64>,
 
-    /// Compare with the reference implementation: the same protocol without its planted bug
+    /// Compare the run with that of the same protocol without its planted bug
     #[arg(long)]
     pub(crate) reference: bool,
 
-    /// Compare a failing run with the nearest passing run
+    /// Search for the passing run that is most similar to a failing run, and compare the two
     ///
-    /// The passing run is identical up to the latest fork point that the search finds, and uses
-    /// different randomness after it. If randomness makes no difference, one fault is removed
-    /// instead.
+    /// The search looks for the latest event after which different randomness lets the run pass.
+    /// Both runs are identical up to that event. If the randomness makes no difference, the search
+    /// removes one fault instead.
     #[arg(long, conflicts_with_all = ["other", "other_seed", "reference"])]
     pub(crate) nearest: bool,
 
-    /// Time limit of the `--nearest` search, such as `30s`
+    /// Stop the search of `--nearest` after this time, such as `30s`
     #[arg(long = "for", default_value = "1min", requires = "nearest", value_name = "TIME")]
     pub(crate) lasting: Span,
 
-    /// Write an HTML page that shows both runs side by side to this file
+    /// Write an HTML page with both runs side by side to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) page: Option<PathBuf>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 

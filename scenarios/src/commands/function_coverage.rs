@@ -13,8 +13,8 @@ use crate::scenario::Scenario;
 
 #[derive(Args, Debug)]
 pub(crate) struct FunctionCoverage {
-    /// Write the functions of the programs that no run reached to this file
-    #[arg(long, value_name = "FILE")]
+    /// List in this file the functions of the programs that no run has entered
+    #[arg(long, value_name = "FILE", help_heading = "Programs")]
     function_coverage: Option<PathBuf>,
 }
 

@@ -18,16 +18,16 @@ use crate::scenario::tables::Tables;
 
 #[derive(Args, Debug)]
 pub(crate) struct List {
-    /// Category to list, such as `faults`
+    /// List this category, such as `faults`
     #[arg(value_enum)]
     pub(crate) what: Listed,
 
-    /// With `scenarios`: the scenario files, or directories that contain them
+    /// For the category `scenarios`, search these files or directories
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     pub(crate) paths: Vec<PathBuf>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 

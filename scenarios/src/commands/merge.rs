@@ -29,18 +29,18 @@ use crate::triage::{Baseline, Collector};
 
 #[derive(Args, Debug)]
 pub(crate) struct Merge {
-    /// Shard files, or directories that contain them. Duplicate shards are allowed
+    /// Merge the shards in these files or directories; a shard may occur more than once
     #[arg(default_value = "shaketable-out", value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 
     #[command(flatten)]
     pub(crate) details: Details,
 
-    /// Output directory for the saved cases and HTML pages of failing runs
+    /// Save the cases and HTML pages of failing runs in this directory
     ///
     /// A page is written for each of the first twenty reported violations.
     #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]

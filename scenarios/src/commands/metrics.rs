@@ -25,7 +25,7 @@ use crate::trace::traced_run::recorded;
 
 #[derive(Args, Debug)]
 pub(crate) struct MetricsArgs {
-    /// Trace, saved case or scenario; `-` reads a trace from stdin
+    /// Take the run from this trace, saved case or scenario; `-` reads a trace from stdin
     #[arg(value_name = "FILE")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
@@ -34,7 +34,7 @@ pub(crate) struct MetricsArgs {
     #[command(flatten)]
     pub(crate) which: Which,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long = "as", value_enum, default_value_t, value_name = "FORMAT")]
     pub(crate) format: Exposition,
 
@@ -42,25 +42,28 @@ pub(crate) struct MetricsArgs {
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
 
-    /// Simulated time between scrapes [default: 15s; less for runs under ten minutes]
+    /// Scrape the metrics at this interval of simulated time [default: 15s, or less if the run is
+    /// shorter than ten minutes]
     #[arg(long, value_parser = parse_duration, value_name = "TIME")]
     pub(crate) interval: Option<Span>,
 
-    /// For `openmetrics`, the start time of the run: an RFC 3339 date or Unix seconds [default:
+    /// For `openmetrics`, let the run begin at this RFC 3339 date or Unix time [default:
     /// 2023-11-14T22:13:20Z]
     #[arg(long, value_parser = parse_date, value_name = "DATE")]
     pub(crate) begin: Option<u32>,
 
-    /// For `prometheus`, the time of the scrape, such as `12s` [default: the end of the run]
+    /// For `prometheus`, scrape the metrics at this time, such as `12s` [default: the end of the
+    /// run]
     #[arg(long, value_parser = parse_duration, value_name = "TIME")]
     pub(crate) at: Option<Span>,
 
-    /// For `rule-test`, a Prometheus rules file; can be repeated
+    /// For `rule-test`, test the alerts in this file of Prometheus rules; repeat the option for
+    /// each file
     #[arg(long, required_if_eq("format", "rule-test"), value_name = "FILE")]
     pub(crate) rules: Vec<PathBuf>,
 
-    /// For `rule-test`, the condition that an alert should detect, such as `NoLeader=no-leader/1m`;
-    /// can be repeated
+    /// For `rule-test`, state the condition that an alert must detect, as in
+    /// `NoLeader=no-leader/1m`; repeat the option for each alert
     ///
     /// The alert must fire once the condition TRUTH has held for WAIT, and must not fire otherwise.
     /// WINDOW is the rule's lookback window. The conditions are no-leader, leaderless-node,
@@ -72,12 +75,12 @@ pub(crate) struct MetricsArgs {
     #[arg(long, value_enum, value_name = "SYSTEM")]
     pub(crate) names: Option<System>,
 
-    /// Also export a metric under another name, such as `db_term=shaketable_node_epoch`; can be
-    /// repeated
+    /// Also export a metric under another name, as in `db_term=shaketable_node_epoch`; repeat the
+    /// option for each name
     #[arg(long, value_parser = parse_pair, value_name = "NAME=METRIC")]
     pub(crate) alias: Vec<(String, String)>,
 
-    /// Set a label on all series, such as `job=db`; can be repeated
+    /// Set a label on all series, as in `job=db`; repeat the option for each label
     #[arg(long, value_parser = parse_pair, value_name = "NAME=VALUE")]
     pub(crate) label: Vec<(String, String)>,
 
@@ -88,14 +91,14 @@ pub(crate) struct MetricsArgs {
 /// Output formats of `metrics`.
 #[derive(Clone, Copy, PartialEq, Eq, Default, ValueEnum, Debug)]
 pub(crate) enum Exposition {
-    /// The whole run, for `promtool tsdb create-blocks-from openmetrics`
+    /// Write the whole run for `promtool tsdb create-blocks-from openmetrics`
     #[default]
     Openmetrics,
-    /// A single scrape, as served by a `/metrics` endpoint
+    /// Write a single scrape, as a `/metrics` endpoint serves it
     Prometheus,
-    /// A test of your alert rules against this run, for `promtool test rules`
+    /// Write a test of your alert rules against this run, for `promtool test rules`
     RuleTest,
-    /// The whole run, as one JSON object
+    /// Write the whole run as one JSON object
     Json,
 }
 

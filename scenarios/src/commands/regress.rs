@@ -36,24 +36,26 @@ use crate::sweep::case_store::Cases;
 pub(crate) enum Regress {
     /// Add a saved case to the regression cases, if it still fails as recorded
     Add {
-        /// Saved case, preferably a shrunk one, or a scenario with `--seed`
+        /// Add this saved case, preferably after `shrink`, or the run of this scenario that
+        /// `--seed` selects
         #[arg(value_name = "CASE")]
         case: PathBuf,
 
         #[command(flatten)]
         which: Which,
 
-        /// Override a key of the scenario, as for `replay`
+        /// Override a key of the scenario, as in `network.delay=20ms`; repeat the option for each
+        /// key
         #[arg(long = "set", value_name = "KEY=VALUE")]
         settings: Vec<Override>,
 
-        /// Name of the new file [default: the protocol and the violation]
+        /// Give the new file this name [default: the names of the protocol and the violation]
         ///
         /// Existing files are never overwritten.
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
 
-        /// Directory of regression cases
+        /// Add the case to this directory
         #[arg(long, default_value = REGRESSIONS, value_name = "DIR")]
         dir: PathBuf,
 
@@ -63,7 +65,7 @@ pub(crate) enum Regress {
         #[command(flatten)]
         measurement: Measurement,
 
-        /// Output format
+        /// Choose the output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
         format: Format,
     },
@@ -72,7 +74,7 @@ pub(crate) enum Regress {
         #[command(flatten)]
         paths: Selected,
 
-        /// Output format
+        /// Choose the output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
         format: Format,
     },
@@ -81,9 +83,9 @@ pub(crate) enum Regress {
         #[command(flatten)]
         paths: Selected,
 
-        /// Number of cases to replay in parallel [default: one per core]
+        /// Simulate this many runs in parallel [default: one per core]
         ///
-        /// Does not affect the results.
+        /// The results do not depend on this number.
         #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
         jobs: Option<NonZeroUsize>,
 
@@ -93,11 +95,11 @@ pub(crate) enum Regress {
         #[command(flatten)]
         junit: Junit,
 
-        /// Output format
+        /// Choose the output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
         format: Format,
     },
-    /// Re-record regression cases after a code change
+    /// Record regression cases again after a change of the code
     ///
     /// Only cases that still behave as expected are updated.
     Refresh {
@@ -112,7 +114,7 @@ pub(crate) enum Regress {
         #[arg(long, value_name = "FILE")]
         scenario: Option<PathBuf>,
 
-        /// New name of the test that one case belongs to
+        /// Move a single case to the test with this name, after its test has been renamed
         #[arg(long, value_name = "NAME")]
         test: Option<String>,
 
@@ -122,7 +124,7 @@ pub(crate) enum Regress {
         #[command(flatten)]
         measurement: Measurement,
 
-        /// Output format
+        /// Choose the output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
         format: Format,
     },
@@ -145,18 +147,19 @@ impl Regress {
 
 #[derive(Args, Debug)]
 pub(crate) struct Images {
-    /// First build the services' images, and pull the missing ones, with Docker or Podman
+    /// Use Docker or Podman to build the images of the services first, and to pull those that are
+    /// missing
     #[arg(long)]
     pub(super) build: bool,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Selected {
-    /// Regression cases, or directories that contain them
+    /// Use the regression cases in these files or directories
     #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
     paths: Vec<PathBuf>,
 
-    /// Directory of regression cases, as for `regress add`
+    /// Use the regression cases in this directory
     #[arg(long, conflicts_with = "paths", value_name = "DIR")]
     dir: Option<PathBuf>,
 }
@@ -169,25 +172,28 @@ impl Selected {
 
 #[derive(Args, Debug)]
 pub(crate) struct Measurement {
-    /// Maximum number of runs that measure how often variations of a case fail
+    /// Use at most this many runs to measure how often a case fails with other seeds and times
     ///
-    /// The default is 300, or 3,000 for a shrunk case of a Rust protocol. Only a measured case can
-    /// confirm a fix. Use 0 to skip the measurement.
+    /// The default is 300, or 3,000 for a shrunk case of a Rust protocol. With 0, the case is not
+    /// measured, and therefore cannot confirm a fix later.
     #[arg(long, value_parser = number_in::<u64>(0..=MAX_RUNS), value_name = "N")]
     runs: Option<u64>,
 
-    /// Number of parallel runs [default: one per core]
+    /// Simulate this many runs in parallel [default: one per core]
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 pub(crate) enum Accepted {
-    /// The violation no longer occurs, although the conditions that led to it were reproduced
+    /// The violation no longer occurs, although the runs have reproduced the conditions that led to
+    /// it
     Fixed,
-    /// Like `fixed`, but also accept diverged runs and inconclusive searches; check the cause first
+    /// The violation no longer occurs, even if the replay has diverged or the result is
+    /// inconclusive; find out why before you accept this
     Diverged,
-    /// The bug remains, but its message has changed; the case still expects the violation
+    /// The violation still occurs, but its message has changed; the case keeps expecting the
+    /// violation
     Cause,
 }
 

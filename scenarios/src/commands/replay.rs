@@ -58,7 +58,7 @@ const NOTHING_TESTED: &str = "nothing tested";
 
 #[derive(Args, Debug)]
 pub(crate) struct Replay {
-    /// Saved case, scenario or trace
+    /// Take the run from this saved case, scenario or trace
     #[arg(value_name = "FILE")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
@@ -67,7 +67,8 @@ pub(crate) struct Replay {
     #[command(flatten)]
     pub(crate) which: Which,
 
-    /// Use the settings that a regression case has stored, and not those of its present scenario
+    /// Replay a regression case with the settings that it has stored, instead of those that its
+    /// scenario has now
     #[arg(long, conflicts_with = "build")]
     pub(crate) stored: bool,
 
@@ -82,7 +83,7 @@ pub(crate) struct Replay {
 
     /// Write every event to this file, one JSON object per line
     ///
-    /// Use `-` for stdout; the report is then printed to stderr.
+    /// With `-`, the output goes to stdout, and the report to stderr.
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,
 
@@ -92,7 +93,7 @@ pub(crate) struct Replay {
 
     /// Write the client history to this file, for `shaketable check`
     ///
-    /// Use `-` for stdout; the report is then printed to stderr.
+    /// With `-`, the output goes to stdout, and the report to stderr.
     #[arg(long, value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
 
@@ -106,7 +107,7 @@ pub(crate) struct Replay {
     #[arg(long, hide = true, value_parser = number_in::<u64>(0..=u64::MAX), value_name = "N")]
     pub(crate) without_bug_in: Option<u64>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 

@@ -40,7 +40,7 @@ use crate::trace::active_faults::every_fault;
 
 #[derive(Args, Debug)]
 pub(crate) struct Shrink {
-    /// Saved case or scenario
+    /// Take the run from this saved case or scenario
     #[arg(value_name = "FILE")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
@@ -49,13 +49,13 @@ pub(crate) struct Shrink {
     #[command(flatten)]
     pub(crate) which: Which,
 
-    /// Output file for the smallest case so far [default: the case's name with `-shrunk`]
+    /// Keep the smallest case so far in this file [default: the name of the case with `-shrunk`]
     ///
     /// If the file exists, shrinking resumes from it.
     #[arg(short = 'o', long, value_name = "FILE")]
     pub(crate) to: Option<PathBuf>,
 
-    /// Time limit, such as `30s`
+    /// Stop after this time, such as `30s`
     #[arg(long = "for", default_value = "2min", value_name = "TIME")]
     pub(crate) lasting: Span,
 
@@ -63,13 +63,13 @@ pub(crate) struct Shrink {
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
     pub(crate) runs: Option<u64>,
 
-    /// Number of parallel runs [default: one per core]
+    /// Simulate this many runs in parallel [default: one per core]
     ///
-    /// Does not affect the result unless the time limit is reached.
+    /// The result does not depend on this number, unless the time limit is reached.
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 

@@ -14,50 +14,57 @@ use crate::output::shell::{quoted, quoted_word};
 #[derive(Args, Clone, Default, PartialEq, Debug)]
 #[command(next_help_heading = "Compose files")]
 pub(crate) struct ComposeOptions {
-    /// Read exactly these Compose files, and merge them in order; repeat for each file
+    /// Read this Compose file instead of the default ones; repeat the option to merge several files
+    /// in order
     #[arg(id = "compose_files", short = 'f', long = "file", value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
 
-    /// Enable the services of these profiles [default: COMPOSE_PROFILES]
+    /// Enable the services of these Compose profiles [default: those in COMPOSE_PROFILES]
     #[arg(long = "profile", value_delimiter = ',', value_name = "NAME")]
     pub(crate) profiles: Vec<String>,
 
-    /// Read variables from this file instead of `.env`; repeat for each file
+    /// Read the variables of the Compose file from this file instead of `.env`; repeat the option
+    /// for each file
     #[arg(long = "env-file", value_name = "FILE")]
     pub(crate) env_files: Vec<PathBuf>,
 
-    /// Omit these services, and the dependencies on them
+    /// Do not start these services, and ignore the dependencies of other services on them
     #[arg(long = "omit", value_delimiter = ',', value_name = "SERVICE")]
     pub(crate) omitted: Vec<String>,
 
-    /// Omit all services but these
+    /// Start only these services
     #[arg(id = "selected_services", long = "services", value_delimiter = ',', value_name = "SERVICE")]
     pub(crate) selected: Vec<String>,
 
-    /// Exempt these services from all faults, or from one class, as in `db:crash`
+    /// Inject no faults into these services; `db:crash` exempts `db` from only one class of faults
     ///
     /// The classes are network, crash, kill, terminate, pause, clock and disk.
     #[arg(long = "exempt", value_delimiter = ',', value_name = "SERVICE")]
     pub(crate) exemptions: Vec<String>,
 
-    /// Override a key of the scenario, such as `network.delay=20ms`; repeat for each key
+    /// Override a key of the scenario, as in `network.delay=20ms`; repeat the option for each key
     ///
-    /// Values have the file's syntax, and quotes are optional. Lists count from 1, as in
-    /// `fault.1.crash.for=2s`. With several values, as in `protocol=paxos,raft`, `run` compares all
-    /// combinations on the same seeds. A range includes both ends: `nodes=3..9`, with a step
-    /// `3..9:2`, or with a factor `1..1000:x10`.
+    /// Write the value as in a scenario file, with or without quotes. A number selects an item of a
+    /// list, counting from 1, so `fault.1.crash.for=2s` changes the first fault.
+    ///
+    /// Only `run` accepts several values, as in `protocol=paxos,raft`. It then runs every
+    /// combination on the same seeds, and compares them. A range includes both ends: `3..9` is
+    /// every integer from 3 to 9, `3..9:2` is 3, 5, 7 and 9, and `1..1000:x10` is 1, 10, 100 and
+    /// 1000.
     #[arg(long = "set", value_name = "KEY=VALUE", help_heading = "Overrides")]
     pub(crate) settings: Vec<Override>,
 
-    /// Short for `--set duration=TIME` [default: the scenario's; 30s for Compose]
+    /// Simulate this much time, like `--set duration=TIME` [default: as in the scenario, or 30s for
+    /// a Compose file]
     #[arg(long, value_parser = durations, value_name = "TIME", help_heading = "Overrides")]
     pub(crate) duration: Option<Override>,
 
-    /// Short for `--set nodes=N`
+    /// Simulate this many nodes, like `--set nodes=N`
     #[arg(long, value_parser = node_counts, value_name = "N", help_heading = "Overrides")]
     pub(crate) nodes: Option<Override>,
 
-    /// First build the services' images, and pull the missing ones, with Docker or Podman
+    /// Use Docker or Podman to build the images of the services first, and to pull those that are
+    /// missing
     #[arg(long)]
     pub(crate) build: bool,
 }

@@ -13,10 +13,11 @@ use crate::output::terminal::tell;
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 pub(crate) enum Show {
-    /// A bar on a terminal, otherwise lines
+    /// Draw a bar on a terminal, and print lines elsewhere
     Auto,
+    /// Always draw a bar
     Bar,
-    /// A line about every ten seconds
+    /// Print a line about every ten seconds
     Counter,
     None,
 }

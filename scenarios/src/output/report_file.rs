@@ -12,7 +12,8 @@ use crate::output::terminal::tell;
 /// The option `--report`: a report for people, in addition to what is printed.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Report {
-    /// Write a full report to this file: `report.html` for HTML, `report.md` for Markdown
+    /// Write a full report to this file, as HTML if its name ends in `.html`, or as Markdown if it
+    /// ends in `.md`
     #[arg(long, value_parser = parse, value_name = "FILE")]
     pub(crate) report: Option<ReportFile>,
 }

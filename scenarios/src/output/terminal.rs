@@ -12,9 +12,11 @@ use crate::output::streams;
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 pub(crate) enum When {
-    /// On a terminal, unless NO_COLOR is set
+    /// Use colours on a terminal, unless NO_COLOR is set
     Auto,
+    /// Always use colours
     Always,
+    /// Never use colours
     Never,
 }
 

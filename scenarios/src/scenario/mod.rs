@@ -157,16 +157,18 @@ pub(crate) enum Strategy {
     #[default]
     File,
     /// Sample different fault types and parameters for each seed, and omit half of the file's
-    /// faults; a quarter of the seeds use `aimed`
+    /// faults; a quarter of the seeds use `aimed` instead
     Swarm,
-    /// Repeat one fault sequence within a lease or an election, and omit the file's faults
+    /// Instead of the file's faults, repeat one short sequence of faults that is timed to hit a
+    /// lease or an election
     Aimed,
-    /// Like `file`, but assign random priorities to message chains (PCT)
+    /// Inject the file's faults, and delay some chains of messages by giving them random priorities
+    /// (probabilistic concurrency testing)
     Pct,
     /// Use `pct` for half of the seeds, and `file` and `swarm` for a quarter each
     Mixed,
-    /// Generate faults for each seed, in addition to the file's; if it omits `nodes` or `duration`,
-    /// also sample the cluster size, parameters, workload and latencies
+    /// Add generated faults to those of the file; if the file omits `nodes` or `duration`, also
+    /// sample the cluster size, the parameters, the workload and the latencies
     Auto,
 }
 

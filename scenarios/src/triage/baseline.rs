@@ -17,9 +17,10 @@ use crate::scenario::tables::Tables;
 
 #[derive(Args, Debug)]
 pub(crate) struct Baseline {
-    /// Mark failures in the report as new or known, against an earlier report or saved cases
+    /// In the report, mark a failure as known if this earlier report or these saved cases have it,
+    /// and otherwise as new
     ///
-    /// May be repeated. The cases in `scenarios/regressions` always count.
+    /// The option may be repeated. The cases in `scenarios/regressions` always count as known.
     #[arg(long, requires = "report", value_name = "FILE|DIR")]
     pub(crate) known: Vec<PathBuf>,
 }

@@ -17,9 +17,9 @@ pub enum Keyed {
     /// Read values as key-value pairs if every invocation has such a pair
     #[default]
     Auto,
-    /// Read values as key-value pairs, as written by `jepsen.independent`
+    /// Always read values as key-value pairs, which `jepsen.independent` writes
     Always,
-    /// Values have no keys: all operations are on one object
+    /// Never read values as pairs, so that all operations are on one object
     Never,
 }
 

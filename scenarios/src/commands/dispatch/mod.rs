@@ -91,24 +91,28 @@ pub(crate) enum Command {
     #[cfg(feature = "programs")]
     /// Find bugs with an existing test suite and its Compose file
     ///
-    /// Runs the suite without faults, and then loses the response to each kind of write in each
-    /// test. A test that then fails, but passes if the request is refused, is a violation. If the
-    /// suite tests your own services, it must also pass after they have recovered from faults.
+    /// The command first runs the suite without faults. For each kind of write in each test, it
+    /// then lets the write take effect, and drops its response. It reports a violation if the test
+    /// fails in that case, but passes if the write is refused instead. If the suite tests your own
+    /// services, it must also pass after they have recovered from faults.
     ///
-    /// This is a short form of a scenario and `hunt`, and has the same exit codes.
+    /// The command writes a scenario and hunts it, so it has the exit codes of `hunt`.
     Test(test::TestArgs),
     /// Run scenarios over many seeds and check the expected results
     Run(run::Run),
     /// Merge the shards of a sweep or a hunt into one result
     ///
-    /// The output is the same as that of an unsharded run.
+    /// The output is the same as if one command had run all seeds.
     Merge(merge::Merge),
-    /// Search for unknown bugs within a budget (resumable)
+    /// Search for unknown bugs with generated faults, until a budget is spent
     ///
-    /// Exhausting the budget is a normal end. The exit code is 1 if the hunt found an unexpected
-    /// violation, 5 if a repeated run gave a different result, 3 if a run was inconclusive, and 4
-    /// if the hunt proves nothing: no operation completed, or it missed its canary (a planted bug
-    /// that it must find).
+    /// Repeat the command to resume the hunt. It exits with 0 if it has spent its budget and found
+    /// nothing, and with 1 if it has found an unexpected violation.
+    ///
+    /// It exits with 3 if a run was inconclusive, or if the budget has ended before a hunt of
+    /// programs has tried its whole list of faults. It exits with 4 if it has tested nothing, for
+    /// example because no operation completed, or because it missed its canary, which is a planted
+    /// bug that it must find. It exits with 5 if a repeated run gave a different result.
     Hunt(hunt::HuntArgs),
     /// Replay a saved case, a trace, or one seed of a scenario
     Replay(replay::Replay),
@@ -118,18 +122,18 @@ pub(crate) enum Command {
     /// `dot` diagrams of a failing run show only the events that led to the violation.
     Trace(trace::Trace),
     #[cfg(feature = "programs")]
-    /// Boot or replay programs; run a command or gdb at any moment, or export files and packets
+    /// Stop a run of programs at any moment to run a command or gdb, or to export files and packets
     Inspect(inspect::Inspect),
     /// Export a run's metrics for Prometheus, or generate a test for your alert rules
     Metrics(metrics::MetricsArgs),
     /// Compare two runs and show where and why they diverge
     ///
-    /// Compares two traces, saved cases or scenarios. Given one file, compares it with another
-    /// seed, or with the same run without its planted bug.
+    /// Each run comes from a trace, a saved case or a scenario. With only one file, the second run
+    /// is another seed, the same run without its planted bug, or the nearest passing run.
     Diff(diff::Diff),
     /// Shrink a failing run to a small counterexample
     Shrink(shrink::Shrink),
-    /// Run regression cases, each scenario's seeds, and then fresh seeds, for CI
+    /// Run the regression cases, the seeds of each scenario, and then fresh seeds, as a job of CI
     Ci(ci::CiArgs),
     /// Check a recorded history of any system for linearizability
     ///
@@ -142,23 +146,25 @@ pub(crate) enum Command {
     },
     /// Find the faults that a failure needs, and the events that made it likely
     ///
-    /// For programs, first removes the unneeded faults, and saves the result as a case.
+    /// For programs, the command first removes the faults that the failure does not need, and saves
+    /// the result as a case.
     ///
-    /// Forks the failing run at selected events and runs many continuations with different
-    /// randomness. The failure probability at an event is the fraction of its continuations that
-    /// also fail, no later than shortly after the original failure.
+    /// The command forks the failing run at selected events, and runs many continuations from each
+    /// with different randomness. The failure probability at an event is the fraction of its
+    /// continuations that fail too. A failure counts only if it occurs before, or shortly after,
+    /// the time of the original failure.
     ///
-    /// Only the randomness changes. A saved case keeps its faults and their times. A scenario with
-    /// random faults resamples the faults after the fork.
+    /// The continuations of a saved case keep its faults and their times. Those of a scenario with
+    /// random faults sample new faults after the fork.
     Blame(blame::Blame),
     /// List scenarios, protocols, planted bugs, faults, checks, workloads or models
     List(list::List),
-    /// Explain a result, protocol, bug, property, fault, workload, key or limit
+    /// Explain a word of a report, or a protocol, bug, property, fault, workload, key or limit
     Explain {
-        /// Name to explain, such as `crash`, `raft/forgets-vote` or `nothing tested`
+        /// Explain this name, such as `crash`, `raft/forgets-vote` or `nothing tested`
         #[arg(required = true)]
         name: Vec<String>,
-        /// Output format
+        /// Choose the output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
         format: Format,
     },
@@ -167,15 +173,15 @@ pub(crate) enum Command {
         /// Print the schema for scenarios with `protocol = "program"`
         #[arg(long)]
         program: bool,
-        /// Output format; a schema is always JSON
+        /// Choose the output format, which is always JSON for a schema
         #[arg(long, value_parser = ["json"], default_value = "json")]
         format: String,
     },
     /// Print a shell completion script
     Completions {
-        /// Shell to generate the script for
+        /// Generate the script for this shell
         shell: clap_complete::Shell,
-        /// Output format
+        /// Choose the output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
         format: Format,
         /// Also write the manual pages into this directory, for packaging

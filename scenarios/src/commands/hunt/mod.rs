@@ -43,7 +43,7 @@ pub(super) use run::Output;
 
 #[derive(Args, Debug)]
 pub(crate) struct HuntArgs {
-    /// Scenario files, or directories that contain them
+    /// Run the scenarios in these files or directories
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
@@ -51,11 +51,12 @@ pub(crate) struct HuntArgs {
 
     /// Stop after this time, such as `8h`
     ///
-    /// `--for` or `--runs` is required, except for Compose files: they default to 10 minutes.
+    /// A hunt needs `--for` or `--runs`. Only the hunt of a Compose file has a default, which is 10
+    /// minutes.
     #[arg(long = "for", value_name = "TIME")]
     pub(crate) lasting: Option<Span>,
 
-    /// Stop after this many runs, including those completed before resuming
+    /// Stop after this many runs; a resumed hunt counts its earlier runs too
     ///
     /// Shards divide this number among themselves.
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
@@ -63,22 +64,23 @@ pub(crate) struct HuntArgs {
 
     /// Stop at the first unexpected failure
     ///
-    /// Its case is saved with all of its faults. Resume without this option to remove the unneeded
-    /// ones.
+    /// Its case is saved with all of its faults. To remove the faults that the failure does not
+    /// need, resume the hunt without this option.
     #[arg(long)]
     pub(crate) fail_fast: bool,
 
-    /// Fault generation strategy [default: guided if all scenarios run programs, otherwise auto]
+    /// Generate faults with this strategy [default: `guided` if all scenarios run programs, and
+    /// otherwise `auto`]
     #[arg(long, value_enum, value_name = "HOW")]
     pub(crate) strategy: Option<Search>,
 
-    /// First seed, such as `0` [default: a random one]
+    /// Start with this seed, such as `0` [default: a random seed]
     #[arg(long, value_parser = number_in::<u64>(0..=FROM_MAX), value_name = "SEED")]
     pub(crate) from: Option<u64>,
 
-    /// Number of parallel runs [default: one per core]
+    /// Simulate this many runs in parallel [default: one per core]
     ///
-    /// Does not affect what a given number of runs finds.
+    /// A given number of runs finds the same failures with any number of jobs.
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
 
@@ -86,13 +88,14 @@ pub(crate) struct HuntArgs {
     #[arg(long, overrides_with = "details")]
     pub(crate) details: bool,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 
-    /// Output directory for the cases found [default: one per hunt in `shaketable-out`]
+    /// Save the cases in this directory [default: a separate one for each hunt in `shaketable-out`]
     ///
-    /// It also stores the state that is needed to resume the hunt. Each shard has a subdirectory.
+    /// The directory also has the state from which the hunt resumes. Each shard gets a
+    /// subdirectory.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
 

@@ -30,7 +30,7 @@ use crate::scenario::tables::Tables;
 #[command(group = ArgGroup::new("what").required(true).multiple(true).args(["boot", "operations", "export", "syscalls", "pcap", "gdb", "exec"]))]
 #[command(group = ArgGroup::new("tool").args(["gdb", "exec"]))]
 pub(crate) struct Inspect {
-    /// Saved case or scenario
+    /// Take the run from this saved case or scenario
     #[arg(value_name = "FILE")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
@@ -59,7 +59,7 @@ pub(crate) struct Inspect {
     #[arg(long, value_name = "DIR")]
     pub(crate) export: Option<PathBuf>,
 
-    /// Write the system calls to this file; `-` is stdout
+    /// Write the system calls to this file, or to stdout for `-`
     #[arg(long, value_name = "FILE")]
     pub(crate) syscalls: Option<PathBuf>,
 
@@ -69,26 +69,27 @@ pub(crate) struct Inspect {
 
     /// Run the command after `--` on this service, node or client, and exit with its status
     ///
-    /// The cluster continues on a disposable branch without further faults. On a terminal, the
-    /// command is interactive.
+    /// While the command runs, the cluster continues without further faults, in a copy of the run
+    /// that is discarded afterwards. On a terminal, the command is interactive.
     #[arg(long, requires = "arguments", value_name = "NAME")]
     pub(crate) exec: Option<String>,
 
     /// Attach gdb to the stopped program of this service, node or client
     ///
-    /// If a process of it crashes in this event, gdb attaches at the fatal signal.
+    /// If one of its processes crashes in the selected event, gdb attaches at the fatal signal.
     #[arg(long, value_name = "NAME")]
     pub(crate) gdb: Option<String>,
 
-    /// Process for gdb, by its ID inside the simulation [default: the crashed or the first one]
+    /// Attach gdb to the process with this ID in the simulation [default: the process that has
+    /// crashed, or else the first]
     #[arg(long, requires = "gdb", value_parser = number::<i32>, value_name = "ID")]
     pub(crate) pid: Option<i32>,
 
-    /// The command for `--exec`, or additional arguments for gdb
+    /// Run this command with `--exec`, or pass these further arguments to gdb
     #[arg(last = true, requires = "tool", value_name = "ARGUMENTS")]
     pub(crate) arguments: Vec<String>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 

@@ -14,12 +14,12 @@ use crate::output::terminal::{print, tell};
 
 #[derive(Args, Debug)]
 pub(crate) struct New {
-    /// Directory to create, such as `mystore`. Its last component names the crate and the protocol
+    /// Create this directory, such as `mystore`; the crate and the protocol get its name
     #[arg(value_name = "NAME")]
     pub(crate) path: PathBuf,
 
-    /// Directory or git URL of the Shaketable dependency [default: the source this program was
-    /// built from]
+    /// Take the dependency on Shaketable from this directory or Git URL [default: the source that
+    /// this program was built from]
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) source: Option<String>,
 
@@ -27,7 +27,7 @@ pub(crate) struct New {
     #[arg(long, conflicts_with = "source")]
     pub(crate) program: bool,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 }

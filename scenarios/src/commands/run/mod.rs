@@ -45,17 +45,17 @@ mod shard;
 
 #[derive(Args, Debug)]
 pub(crate) struct Run {
-    /// Scenario files, or directories that contain them
+    /// Run the scenarios in these files or directories
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     pub(crate) paths: Vec<PathBuf>,
 
-    /// Override the files' seeds with a range, `0..1000` (end excluded), or with random seeds,
-    /// `random:1000`
+    /// Run these seeds instead of those in the files: `0..1000` is the seeds 0 to 999, and
+    /// `random:1000` is 1,000 random ones
     ///
-    /// A file's `reach` requirements are checked only if at least as many seeds run as the file
-    /// specifies.
+    /// The goals in a file's `reach` are required only if at least half as many seeds run as the
+    /// file states.
     #[arg(long, value_parser = parse_choice, value_name = "SEEDS")]
     pub(crate) seeds: Option<SeedArg>,
 
@@ -65,8 +65,8 @@ pub(crate) struct Run {
 
     /// Start no further seed after this much time, such as `10min`
     ///
-    /// If seeds are left, the result is inconclusive unless one has failed. With `--seeds
-    /// random:N`, each scenario is judged by the seeds that ran.
+    /// If the time runs out before all seeds have run and none has failed, the result is
+    /// inconclusive. With `--seeds random:N`, the seeds that have run decide the result instead.
     #[arg(long = "for", conflicts_with_all = ["shard", "shard_index"], value_name = "TIME")]
     pub(crate) lasting: Option<Span>,
 
@@ -74,38 +74,39 @@ pub(crate) struct Run {
     #[arg(long, conflicts_with_all = ["shard", "shard_index"])]
     pub(crate) fail_fast: bool,
 
-    /// Fault generation strategy
+    /// Generate faults with this strategy
     #[arg(long, value_enum, default_value_t, value_name = "HOW")]
     pub(crate) strategy: Strategy,
 
-    /// Run every seed twice, to detect nondeterminism [default: failing seeds and one in 64]
+    /// Run every seed twice to detect nondeterminism [default: only the failing seeds, and one in
+    /// 64 of the others]
     #[arg(long)]
     pub(crate) twice: bool,
 
     /// Show these figures in the table, such as `failover,max failover,p50:clients`
     ///
-    /// `explain columns` describes their names. Replaces `columns` in the files.
+    /// `explain columns` lists the figures. This option replaces the key `columns` of the files.
     #[arg(long, value_delimiter = ',', value_name = "FIGURES")]
     pub(crate) columns: Vec<String>,
 
-    /// Print the configuration that this seed generates, as a scenario file, without running it
+    /// Print the settings and faults that this seed generates as a scenario file, and do not run it
     #[arg(long, conflicts_with_all = ["seeds", "seed", "function_coverage"], value_parser = number_in::<u64>(0..=u64::MAX - 1), value_name = "N")]
     pub(crate) explain_seed: Option<u64>,
 
-    /// Number of seeds to run in parallel [default: one per core]
+    /// Simulate this many runs in parallel [default: one per core]
     ///
-    /// Does not affect the results.
+    /// The results do not depend on this number.
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
 
     #[command(flatten)]
     pub(crate) details: Details,
 
-    /// Output directory for the saved cases and HTML pages of failing runs
+    /// Save the cases and HTML pages of failing runs in this directory
     ///
     /// A page is written for each of the first twenty reported violations. With `--shard`, the
     /// shard file is written here.

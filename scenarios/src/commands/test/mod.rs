@@ -29,21 +29,23 @@ use crate::triage::Baseline;
 
 #[derive(Args, Debug)]
 pub(crate) struct TestArgs {
-    /// The command that runs the tests, such as `pytest tests/integration`
+    /// Run the tests with this command, such as `pytest tests/integration`
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<String>,
 
-    /// Set a variable for the tests, or pass on your own; repeat for each variable
+    /// Set an environment variable for the tests, or pass on its present value; repeat the option
+    /// for each variable
     #[arg(short, long, value_name = "NAME[=VALUE]")]
     env: Vec<String>,
 
-    /// Run this shell command once before the tests and without faults, such as a migration
+    /// Run this shell command, such as a migration, once before the tests and without faults
     #[arg(long, value_name = "COMMAND")]
     setup: Option<String>,
 
     /// Run the tests in the image of this service, with its environment and volumes
     ///
-    /// The tests replace the service's command, unless the Compose file shows it to be a server.
+    /// The tests run instead of the service's own command. If the Compose file shows that the
+    /// service is a server, that command starts too.
     #[arg(long, value_name = "SERVICE")]
     service: Option<String>,
 
@@ -51,7 +53,8 @@ pub(crate) struct TestArgs {
     #[arg(long, requires = "service")]
     start_service: bool,
 
-    /// Omit a table, `TABLE.COLUMN` or route from the check of concurrent requests; repeat for each
+    /// Ignore this table, `TABLE.COLUMN` or route in the check of concurrent requests; repeat the
+    /// option for each
     #[arg(long, value_name = "NAME")]
     ignore_races: Vec<String>,
 
@@ -61,18 +64,21 @@ pub(crate) struct TestArgs {
 
     /// Stop after this time, such as `1h`
     ///
-    /// Without `--for` or `--runs`, each lost response, race and fault pattern is tried, and then
-    /// the command ends. With a budget, an application also gets random faults until it is spent.
+    /// Without `--for` or `--runs`, the command tries each lost response, race and fault pattern,
+    /// and then ends. With either option, it then injects random faults into your own services
+    /// until the budget is spent.
     #[arg(long = "for", value_name = "TIME")]
     lasting: Option<Span>,
 
-    /// Stop after this many runs, including those completed before resuming
+    /// Stop after this many runs; a resumed hunt counts its earlier runs too
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
     runs: Option<u64>,
 
-    /// Do not fail for the failures that open cases or an earlier report list
+    /// Do not exit with 1 for a failure that this earlier report lists, or that these saved cases
+    /// still have
     ///
-    /// May be repeated. With this option, the cases in `scenarios/regressions` count too.
+    /// The option may be repeated. If it is given, the cases in `scenarios/regressions` count as
+    /// known too.
     #[arg(long, value_name = "FILE|DIR")]
     known: Vec<PathBuf>,
 
@@ -80,11 +86,11 @@ pub(crate) struct TestArgs {
     #[arg(long)]
     fail_fast: bool,
 
-    /// First seed, such as `0` [default: a random one]
+    /// Start with this seed, such as `0` [default: a random seed]
     #[arg(long, value_parser = number_in::<u64>(0..=FROM_MAX), value_name = "SEED")]
     from: Option<u64>,
 
-    /// Number of parallel runs [default: one per core]
+    /// Simulate this many runs in parallel [default: one per core]
     #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
@@ -92,11 +98,11 @@ pub(crate) struct TestArgs {
     #[arg(long, overrides_with = "details")]
     details: bool,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     format: Format,
 
-    /// Output directory for the scenario and the cases [default: `shaketable-out`]
+    /// Save the scenario and the cases in this directory [default: `shaketable-out`]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 

@@ -25,9 +25,9 @@ use filters::{by_name_and_time, filter, ordered, selection};
 
 #[derive(Args, Debug)]
 pub(crate) struct Trace {
-    /// Trace from `shaketable replay`, saved case or scenario
+    /// Take the run from this saved case or scenario, or from this trace of `shaketable replay`
     ///
-    /// Use `-` to read a trace from stdin. Traces may be gzip-compressed.
+    /// With `-`, a trace is read from stdin. A trace may be compressed with gzip.
     #[arg(value_name = "FILE")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
@@ -36,7 +36,7 @@ pub(crate) struct Trace {
     #[command(flatten)]
     pub(crate) which: Which,
 
-    /// Output format
+    /// Choose the output format
     #[arg(long = "as", value_enum, default_value_t, value_name = "FORMAT")]
     pub(crate) format: Shape,
 
@@ -44,16 +44,17 @@ pub(crate) struct Trace {
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
 
-    /// Maximum diagram width, in columns [default: the terminal width, or 80]
+    /// Draw diagrams at most this many columns wide [default: the width of the terminal, or 80]
     #[arg(long, value_parser = number_in::<u16>(NARROWEST..=WIDEST), value_name = "N")]
     pub(crate) width: Option<u16>,
 
-    /// Print messages, records and effects in full (text output only)
+    /// In the format `text`, print messages, records and effects in full
     #[arg(long)]
     pub(crate) full: bool,
 
-    /// List the requests of programs with their responses, instead of events (text or JSON output)
-    #[arg(long, conflicts_with_all = ["kinds", "labels", "operation", "cause", "full"])]
+    /// List the requests of programs with their responses instead of events, in the format `text`
+    /// or `json`
+    #[arg(long, conflicts_with_all = ["kinds", "labels", "operation", "cause", "full"], help_heading = "Programs")]
     pub(crate) requests: bool,
 
     #[command(flatten)]
@@ -102,13 +103,13 @@ pub(crate) struct Wanted {
     #[arg(long, value_parser = number::<u32>, value_name = "N", requires = "cause")]
     pub(crate) hops: Option<u32>,
 
-    /// Show only the packets or requests of connections with this end, such as `redis:6379`,
-    /// `50711` or `api`
-    #[arg(long = "connection", value_delimiter = ',', value_name = "END")]
+    /// Show only the packets or requests of the connections with this host or port at one end, such
+    /// as `redis:6379`, `50711` or `api`
+    #[arg(long = "connection", value_delimiter = ',', value_name = "END", help_heading = "Programs")]
     pub(crate) connections: Vec<String>,
 
-    /// With `--requests`, show only those without a response
-    #[arg(long, requires = "requests")]
+    /// With `--requests`, show only the requests without a response
+    #[arg(long, requires = "requests", help_heading = "Programs")]
     pub(crate) unanswered: bool,
 
     /// Include periodic background traffic, such as heartbeats
@@ -119,24 +120,24 @@ pub(crate) struct Wanted {
 /// Output formats of `trace`.
 #[derive(Clone, Copy, PartialEq, Eq, Default, ValueEnum, Debug)]
 pub(crate) enum Shape {
-    /// One line per event
+    /// Print one line for each event
     #[default]
     Text,
-    /// Space-time diagram for the terminal, with one column per node and client
+    /// Draw a space-time diagram in the terminal, with a column for each node and client
     Lanes,
-    /// Trace events, one JSON object per line
+    /// Write one JSON object per line for each event
     Json,
-    /// Self-contained HTML page of the whole run; ignores filters
+    /// Write a self-contained HTML page of the whole run, regardless of the filters
     Page,
-    /// JSON with flows, for ui.perfetto.dev and chrome://tracing
+    /// Write JSON for ui.perfetto.dev and chrome://tracing, which draw the messages as arrows
     Perfetto,
-    /// Log with vector clocks, for ShiViz
+    /// Write a log with vector clocks for ShiViz
     Shiviz,
-    /// Sequence diagram for Markdown
+    /// Write a sequence diagram for Markdown
     Mermaid,
-    /// Graph for Graphviz
+    /// Write a graph for Graphviz
     Dot,
-    /// Client operations and their results as CSV, one per line
+    /// Write a table with a row for each client operation and its result
     Csv,
 }
 

@@ -16,13 +16,13 @@ pub(crate) const LONGEST: usize = 16 << 20;
 /// Formats of histories.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 pub enum Format {
-    /// JSON objects, one per line or in an array, or a trace from `shaketable replay`
+    /// Read JSON objects, one per line or in an array, or a trace from `shaketable replay`
     Ndjson,
-    /// EDN maps: in a vector, in a list, or one after the other
+    /// Read EDN maps, which are in a vector, in a list, or one after the other
     Edn,
-    /// Lines of a Jepsen log
+    /// Read the lines of a Jepsen log
     Log,
-    /// Table with a header row, such as the output of `shaketable trace --as csv`
+    /// Read a table with a header row, such as the output of `shaketable trace --as csv`
     Csv,
 }
 
