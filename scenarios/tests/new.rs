@@ -100,7 +100,7 @@ fn all_code_on_the_page_about_own_protocols_is_that_of_crates_that_are_tested() 
     .map(|file| root.join(file));
     let files = files.map(|file| file.expect("a file").path()).chain(more);
     let code: String = files.map(|file| unindented(&fs::read_to_string(file).expect("text"))).collect();
-    for (page, least) in [("docs/guides/your-protocol.md", 10), ("docs/guides/rust-service.md", 2)] {
+    for (page, least) in [("docs/guides/your-protocol.md", 10), ("docs/guides/rust-service.md", 2), ("README.md", 1)] {
         let page = fs::read_to_string(root.join(page)).expect("text");
         let blocks: Vec<&str> = page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         assert!(blocks.len() >= least, "only {} blocks of code", blocks.len());

@@ -3,9 +3,9 @@
 use super::{Block, arguments, blocks, read};
 use crate::common::{file, folder, shaketable};
 
-/// Returns the section of the first example.
-fn first_example() -> String {
-    read("README.md").split("\n## ").nth(1).expect("a section").to_owned()
+/// Returns the section whose heading begins with these words.
+fn section(heading: &str) -> String {
+    read("README.md").split("\n## ").find(|section| section.starts_with(heading)).expect("a section").to_owned()
 }
 
 #[test]
@@ -20,7 +20,7 @@ fn the_main_command_passes() {
 
 #[test]
 fn the_excerpt_is_from_its_scenario() {
-    let section = first_example();
+    let section = section("See a failure");
     let excerpt = blocks(&section).into_iter().rfind(|block| block.language == "toml").expect("a scenario");
     let scenario = read(excerpt.before.split('`').nth(1).expect("the scenario's path"));
     for line in excerpt.body.lines() {
@@ -30,7 +30,7 @@ fn the_excerpt_is_from_its_scenario() {
 
 #[test]
 fn the_first_scenario_checks_recovery() {
-    let section = first_example();
+    let section = section("Run Raft");
     let scenario = blocks(&section).into_iter().find(|block| block.language == "toml").expect("a scenario");
     let text = String::from_iter(scenario.body.lines().flat_map(|line| [line, "\n"]));
     let output = shaketable(&["run", &file(&folder("manual-heal"), "s.toml", &text), "--seed=0"]);
