@@ -20,12 +20,18 @@ static COMMANDS: &[Param] = &[
     required(
         "add",
         Shape::Text,
-        "runs on a member until it exits with code 0, which must mean that {member} is a voter",
+        "the command that adds the node {member}; it runs on a member, and must exit with 0 only once {member} \
+         votes",
     ),
-    required("remove", Shape::Text, "the same for the removal of {member}, whose machine is then powered off"),
+    required(
+        "remove",
+        Shape::Text,
+        "the command that removes the node {member}, whose machine is powered off once the command exits with 0",
+    ),
     optional(
         "join",
         Shape::Text,
-        "the command of a node that has been added again, on an empty disk; by default, it restarts with its data",
+        "the command that starts a re-added node on an empty disk; without this key, the node restarts with its \
+         data",
     ),
 ];

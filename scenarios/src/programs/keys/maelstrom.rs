@@ -25,7 +25,10 @@ pub(crate) static MAELSTROM_KEYS: &[Param] = &[
         "first-node",
         &[
             ("n1", "programs use the same names as scenarios and reports"),
-            ("n0", "programs count from n0, which is the last node in scenarios and reports; other names are the same"),
+            (
+                "n0",
+                "programs call the last node n0, and use the same names as scenarios and reports for all other nodes",
+            ),
         ],
         "n1",
         "the first name in `node_ids`",
@@ -44,7 +47,7 @@ pub(crate) static MAELSTROM_KEYS: &[Param] = &[
         "values",
         &[
             ("unique", "large integers that identify the operation"),
-            ("small", "0 to 4 in `lin-kv`; otherwise consecutive integers, for each key"),
+            ("small", "0 to 4 in the workload `lin-kv`; in other workloads, consecutive integers for each key"),
         ],
         "unique",
         "the values that clients write",
@@ -52,9 +55,14 @@ pub(crate) static MAELSTROM_KEYS: &[Param] = &[
     optional(
         "writes-per-key",
         Shape::Count(1, 1_000_000),
-        "with small values, the number of writes after which a new key replaces a key; 16 by default",
+        "with small values, the number of writes to a key after which clients move to a new key; 16 by default",
     ),
     Param::flag("liveness", true, "check that every client is served after the heal"),
     optional(AVAILABILITY, Shape::Odds, "the fraction of all operations that must succeed"),
-    Param::count("revision", 1..=2, 2, "the revision of the interface; 1 replays saved cases that lack this table"),
+    Param::count(
+        "revision",
+        1..=2,
+        2,
+        "the revision of the Maelstrom interface; saved cases that lack this table use revision 1",
+    ),
 ];

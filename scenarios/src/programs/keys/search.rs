@@ -19,20 +19,23 @@ pub(crate) fn clock_readers(args: &Args) -> &[String] {
     if let Some(Value::Names(names)) = args.get(CLOCK_READINGS.name) { names } else { &[] }
 }
 
-pub(crate) const RESEED: Param =
-    optional("reseed", Shape::Names, "the times from which a run makes new random choices: \"TIME with NUMBER\"");
+pub(crate) const RESEED: Param = optional(
+    "reseed",
+    Shape::Names,
+    "the times from which a run makes new random choices, each as \"TIME with NUMBER\"; hunts write this key",
+);
 
 pub(crate) const COMMAND_WINDOW: Param = optional(
     "command-window",
     Shape::Span,
-    "the period that sets the pace of test commands; by default the time before the heal",
+    "the period over which a test template spreads its commands; by default the time before the heal",
 );
 
 /// A key of `[program.test]`.
 pub(crate) const REVIEW: Param = optional(
     "review",
     Shape::Flag,
-    "report a test of the suite that mishandles both a lost response and a refusal as `command/review`",
+    "make it a violation of `command/review` if a test mishandles both a lost response and a refused request",
 );
 
 /// A key of `[program.test]`.
@@ -41,18 +44,22 @@ pub(crate) const ONLY: Param =
 
 /// The keys of `[program.test.race]`.
 pub(super) static RACE: &[Param] = &[
-    optional("after-test", Shape::Text, "the test after whose result the suite sends both requests; by default, none"),
+    optional(
+        "after-test",
+        Shape::Text,
+        "the last test that ends before the suite sends the two requests; omit it if they are in the first test",
+    ),
     required("first", Shape::Text, "the kind of the first request, such as \"POST /orders/*/pay\""),
-    optional("first-nth", Shape::Count(1, u64::MAX), "its number among the requests of its kind; 1 by default"),
-    required("second", Shape::Text, "the kind of the second request, which may be the same one"),
-    optional("second-nth", Shape::Count(1, u64::MAX), "its number among the requests of its kind; 1 by default"),
+    optional("first-nth", Shape::Count(1, u64::MAX), "which request of the kind `first` is sent; 1 by default"),
+    required("second", Shape::Text, "the kind of the second request, which may be a copy of the first"),
+    optional("second-nth", Shape::Count(1, u64::MAX), "which request of the kind `second` is sent; 1 by default"),
     optional(
         "hold",
         Shape::Text,
-        "the kind of the statement that waits for the other request, such as \"UPDATE orders\"",
+        "the kind of the SQL statement that is held back while the other request runs, such as \"UPDATE orders\"",
     ),
-    optional("hold-nth", Shape::Count(1, u64::MAX), "its number among the statements of its kind; 1 by default"),
-    optional("hold-second", Shape::Flag, "whether that statement belongs to the second request"),
+    optional("hold-nth", Shape::Count(1, u64::MAX), "which statement of the kind `hold` is held back; 1 by default"),
+    optional("hold-second", Shape::Flag, "whether the held statement belongs to the second request"),
 ];
 
 /// Returns a value of `[program.test]`.

@@ -21,12 +21,18 @@ use crate::programs::spec::operations::{Guarantees, Templates};
 use crate::programs::workload::checking::{Checked, end, may_precede, require, result, violated};
 use crate::programs::workload::node::Response;
 
-const CONTENTS: Property =
-    Property { name: "set-contents", doc: "no acknowledged element is lost, and none appears twice or from nowhere" };
-const AGREEMENT: Property =
-    Property { name: CONVERGENCE, doc: "after the heal, the replicas come to have all elements, and the same ones" };
-const BACKUPS: Property =
-    Property { name: "backup-contents", doc: "an acknowledged backup can be read, and has the elements before it" };
+const CONTENTS: Property = Property {
+    name: "set-contents",
+    doc: "no acknowledged element is lost, and no element appears twice or without having been added",
+};
+const AGREEMENT: Property = Property {
+    name: CONVERGENCE,
+    doc: "after the heal, all replicas converge to the same set, which has all acknowledged elements",
+};
+const BACKUPS: Property = Property {
+    name: "backup-contents",
+    doc: "an acknowledged backup can be read, and has every element that was acknowledged before it began",
+};
 
 /// One in this many additions is replaced by a backup.
 const BACKUP_INTERVAL: u64 = 8;

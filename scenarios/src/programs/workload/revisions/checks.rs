@@ -11,12 +11,16 @@ use crate::programs::workload::checking::{Checked, Rules, may_precede, require, 
 
 const REVISION_ORDER: Property = Property {
     name: "revision-order",
-    doc: "each write has a revision of its own, and no operation sees a lower one than an earlier operation did",
+    doc: "each write has a distinct revision, and no operation sees a lower revision than an earlier operation did",
 };
-const WATCH_ORDER: Property =
-    Property { name: "watch-order", doc: "a watch delivers events by ascending revision from its start, each once" };
-const WATCH_INTEGRITY: Property =
-    Property { name: "watch-integrity", doc: "each event of a watch is the write that has its revision" };
+const WATCH_ORDER: Property = Property {
+    name: "watch-order",
+    doc: "a watch delivers each event once, in the order of the revisions, and none from before its start",
+};
+const WATCH_INTEGRITY: Property = Property {
+    name: "watch-integrity",
+    doc: "each event of a watch has the key and the value of the write with that revision",
+};
 const WATCH_COMPLETENESS: Property =
     Property { name: "watch-completeness", doc: "a watch skips no event between its start and its last event" };
 

@@ -45,7 +45,12 @@ const PARAMS: &[Param] = &[
     Param::count("reads", 0..=100, 10, "the weight of reads of the current revision"),
     Param::count("compactions", 0..=100, 10, "the weight of compactions"),
     Param::count("watches", 0..=100, 20, "the weight of watches"),
-    Param::count("lag", 0..=1000, 3, "how many revisions before the current one a compaction or watch starts, at most"),
+    Param::count(
+        "lag",
+        0..=1000,
+        3,
+        "the maximum number of revisions by which a compaction or a watch lags behind the current revision",
+    ),
 ];
 
 #[derive(Clone, Debug)]

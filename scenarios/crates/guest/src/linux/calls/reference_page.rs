@@ -24,11 +24,14 @@ specific to a call. A call that is not on this page fails with `ENOSYS`.
 | stub | the call returns 0 without checking its arguments, and has no effect |
 | refused | the call always fails, as without a kernel feature or a privilege. Programs usually have a fallback |
 
+A limitation such as \"As `openat`\" means that the call also has the limitations of that other call.
+
 A few flags and commands end the run as inconclusive. If the program has a fallback, add the call to
 [`enosys` in `[program]`](program-keys.md#programenosys). It then fails with `ENOSYS` instead of ending the run.
 
 A call that is not *trapped* goes directly to the host's kernel. It takes no simulated time, lets no other thread run,
-and does not appear in the [exported system calls](../../guides/program-debugging.md).
+and does not appear in the [exported system calls](../../guides/program-debugging.md). A call that is *partly trapped*
+is trapped only with certain arguments.
 ";
 
 /// Returns the support of a call, with its limitation.
