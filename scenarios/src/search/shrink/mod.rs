@@ -12,16 +12,13 @@
 //! - Changes that are tried in parallel are judged in their order, so the result does not depend on
 //!   the number of threads.
 
-use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::collections::BTreeSet;
 
 use shaketable_reports::{Side, Size};
-use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::rng::Seed;
-use shaketable_sim::base::sorted::Set;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::Verdict;
-use shaketable_sim::protocol::{AnyService, Conditional};
+use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 
 use crate::execution::failure::FailureKey;
@@ -31,10 +28,10 @@ use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
 use crate::runtime::{Driver, RunCost};
 use crate::scenario::Scenario;
-use crate::scenario::render::{body, render_drawn};
 use effort::Effort;
 use long_wait::LongWait;
 
+mod attempts;
 mod coarse_cuts;
 mod edit;
 mod effort;
@@ -44,9 +41,6 @@ mod long_wait;
 mod normalize;
 mod passes;
 mod thresholds;
-
-/// How much later a retry of programs may fail. Most retries pass, and use all of this time.
-const RETRY_TIME: Span = Span::millis(500);
 
 /// A failing run with its scenario, which has the faults that were injected.
 pub(crate) struct Failing {
@@ -98,7 +92,7 @@ pub(crate) fn shrink(
     runner: Runner<'_>,
     (failing, failure): (Failing, FailureKey),
     longest: Span,
-    keep: &mut dyn FnMut(&Failing, u64),
+    keep: &mut (dyn FnMut(&Failing, u64) + Sync),
 ) -> (Failing, u64, bool) {
     let right = ReferenceVerdict::of(&failing.scenario, failing.run.seed);
     let mut shrinker = Shrinker {
@@ -112,7 +106,7 @@ pub(crate) fn shrink(
         runs: u64::from(right != ReferenceVerdict::NotChecked),
         kept: 0,
         on_trial: false,
-        rejected: Set::new(),
+        rejected: BTreeSet::new(),
         coarse: true,
         longest,
     };
@@ -163,27 +157,11 @@ fn reproduces(
     }
 }
 
-/// Returns the conditional guarantees that a failure violates. Outside their conditions, a correct
-/// protocol fails in the same way.
-fn conditions_of(scenario: &Scenario, signature: &str) -> Vec<Conditional> {
-    let is_violated = |conditional: &&Conditional| {
-        conditional.guarantee.is_violated_by(signature) && conditional.is_met(&scenario.config, &scenario.plan)
-    };
-    scenario.protocol.hunt.guarantees.iter().filter(is_violated).copied().collect()
-}
-
 /// Returns the seed of an attempt. If possible it has the same start-up, and so the same leader.
 pub(super) fn retry_seed(Seed(seed): Seed, attempt: u64, seeds_per_startup: u64) -> Seed {
     let index = seed % seeds_per_startup;
     let offset = if attempt < seeds_per_startup { (index + attempt) % seeds_per_startup } else { attempt };
     Seed((seed - index).wrapping_add(offset) % u64::MAX)
-}
-
-/// Returns a digest of a candidate: its planned faults, its settings, its script and its seed.
-fn fingerprint(scenario: &Scenario, seed: Seed) -> u64 {
-    let mut text = render_drawn(scenario, seed);
-    body(&mut text, scenario, seed, &[]);
-    digest_of(&text)
 }
 
 struct Shrinker<'a> {
@@ -192,13 +170,13 @@ struct Shrinker<'a> {
     long_wait: Option<LongWait>,
     right: ReferenceVerdict,
     runner: Runner<'a>,
-    keep: &'a mut dyn FnMut(&Failing, u64),
+    keep: &'a mut (dyn FnMut(&Failing, u64) + Sync),
     smallest: Failing,
     /// Has the aims of the smallest run, if it is one of programs.
     provenance: Option<Provenance>,
     runs: u64,
-    /// The digests of the candidates of programs that did not fail. Passes propose them again.
-    rejected: Set<u64>,
+    /// The digests of the attempts that did not fail.
+    rejected: BTreeSet<u64>,
     /// Number of changes that were kept.
     kept: u64,
     /// Whether kept changes may still be undone. Then `keep` is not called.
@@ -251,68 +229,6 @@ impl Shrinker<'_> {
     ) -> Option<usize> {
         let seeds = self.seeds(effort, self.smallest.run.coverage.events);
         self.try_each(&vec![seeds; count], change)
-    }
-
-    /// Tries changes like [`try_all`](Self::try_all), with a given number of seeds for each.
-    fn try_each(&mut self, seeds: &[u64], change: impl Fn(&Scenario, usize) -> Scenario + Sync) -> Option<usize> {
-        let (smallest, longest) = (&self.smallest, self.longest);
-        let provenance = self.provenance.as_ref();
-        let (is_costly, long_wait) = (self.is_costly(), self.long_wait);
-        let changed = |lane, attempt| {
-            let scenario = change(&smallest.scenario, lane);
-            let longest =
-                if is_costly && attempt > 0 { longest.min(scenario.plan.duration + RETRY_TIME) } else { longest };
-            let mut scenario =
-                if long_wait.is_some() { scenario } else { normalize::with_extra_time(scenario, longest) };
-            provenance.inspect(|known| known.aim(&mut scenario.plan.faults, &smallest.scenario.plan.faults, attempt));
-            scenario
-        };
-        let (over, runner, runs) = (AtomicBool::new(self.is_over()), self.runner, &mut self.runs);
-        let (failure, right, mut found) = (&self.failure, self.right, None);
-        let conditions = conditions_of(&smallest.scenario, &failure.signature);
-        let (known, rejected) = (self.rejected.clone(), &mut self.rejected);
-        runner.in_order(
-            seeds,
-            &over,
-            |item| {
-                let scenario = changed(item.lane, item.place);
-                let possible = scenario.misfits(&scenario.config, &scenario.plan).is_empty()
-                    && conditions.iter().all(|conditional| conditional.is_met(&scenario.config, &scenario.plan));
-                let seed =
-                    retry_seed(smallest.run.seed, item.place, scenario.runtime.seeds_per_startup(&scenario.config));
-                if !possible {
-                    return Ok(None);
-                }
-                let key = is_costly.then(|| fingerprint(&scenario, seed));
-                if key.is_some_and(|key| known.contains(&key)) {
-                    return Ok(Some((None, 0, key)));
-                }
-                let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
-                let (fails, cost) = reproduces(&scenario, &outcome, failure, right);
-                let fails = fails && long_wait.is_none_or(|wait| wait.is_kept_by(&outcome));
-                // All earlier items have begun, and later ones are no longer needed.
-                over.fetch_or(fails, Ordering::Relaxed);
-                Ok(Some((fails.then_some(outcome), cost, key)))
-            },
-            |item, tried| {
-                let Some((failure, cost, key)) = tried.filter(|_| found.is_none() && *runs < runner.budget.runs) else {
-                    return ControlFlow::Break(());
-                };
-                *runs += cost;
-                match failure {
-                    Some(run) => found = Some((item.lane, item.place, run)),
-                    None => rejected.extend(key),
-                }
-                if found.is_some() || runner.is_spent(*runs) {
-                    over.store(true, Ordering::Relaxed);
-                }
-                ControlFlow::Continue(())
-            },
-        );
-        let (place, attempt, run) = found?;
-        let scenario = changed(place, attempt);
-        self.keep_change(Failing { scenario, run });
-        Some(place)
     }
 
     /// Lets `pass` make the case larger for now, in the hope that it becomes smaller in the end.

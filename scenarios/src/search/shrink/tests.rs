@@ -176,12 +176,25 @@ fn after(failing: Failing, pass: impl FnOnce(&mut Shrinker<'_>)) -> Failing {
         runs: 0,
         kept: 0,
         on_trial: false,
-        rejected: Set::new(),
+        rejected: BTreeSet::new(),
         coarse: false,
     };
     pass(&mut shrinker);
     assert!(has_signature(&shrinker.smallest.run, &signature), "it fails otherwise now");
     shrinker.smallest
+}
+
+#[test]
+fn a_candidate_runs_only_with_the_seeds_that_it_has_not_had() {
+    after(failing("raft-forgets-vote.toml"), |shrinker| {
+        let calm = |scenario: &Scenario, _| edit::changed(scenario, |it| it.plan.faults.clear());
+        let runs = [5, 5, 8].map(|seeds| {
+            let before = shrinker.runs;
+            assert_eq!(shrinker.try_each(&[seeds], calm), None);
+            shrinker.runs - before
+        });
+        assert_eq!(runs, [5, 0, 3]);
+    });
 }
 
 const LONG: &str = r#"protocol = "raft"
