@@ -4,7 +4,7 @@
 use std::cell::RefCell;
 use std::fs;
 
-use shaketable_sim::param::{Raw, RawKind};
+use shaketable_sim::param::{Entry, Raw, RawKind};
 
 use crate::scenario::load::raw;
 
@@ -32,20 +32,24 @@ impl Examples {
         Examples { files, scenarios, missing: RefCell::default() }
     }
 
-    /// Returns the first value that a scenario with this workload gives to a dotted key.
-    pub(super) fn value(&self, path: &str, workload: Option<&str>) -> String {
+    /// Returns the part of the first scenario with this workload that sets a dotted key, as TOML.
+    pub(super) fn excerpt(&self, path: &str, workload: Option<&str>) -> String {
         let has_workload = |root: &Raw| {
             workload.is_none() || root.get("clients").and_then(|clients| clients.get("workload")?.text()) == workload
         };
         let parts = Vec::from_iter(path.split('.'));
         let mut scenarios = self.scenarios.iter().filter(|(_, root)| has_workload(root));
-        let found = scenarios.find_map(|(text, root)| Some(inline(find(root, &parts)?, text)));
-        found.unwrap_or_else(|| self.miss(format!("{path} {}", workload.unwrap_or_default())))
+        match (scenarios.find_map(|(text, root)| excerpt(root, &[], &parts, text)), workload) {
+            (Some(found), Some(workload)) => found.replacen('\n', &format!("\nworkload = \"{workload}\"\n"), 1),
+            (Some(found), None) => found,
+            (None, _) => self.miss(format!("{path} {}", workload.unwrap_or_default())),
+        }
     }
 
-    /// Returns the properties that only a key enables, each with a line that sets it.
-    pub(super) fn enabling_keys(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.lines("properties").filter_map(|line| line.split_once(": "))
+    /// Returns the properties that only a key enables, each with the TOML that sets it.
+    pub(super) fn enabling_keys(&self) -> impl Iterator<Item = (&str, String)> {
+        let entries = self.lines("properties").filter_map(|line| line.split_once(": "));
+        entries.map(|(property, setting)| (property, setting.replacen("] ", "]\n", 1)))
     }
 
     fn lines(&self, file: &'static str) -> impl Iterator<Item = &str> {
@@ -70,15 +74,26 @@ impl Examples {
     }
 }
 
-/// Follows a path through tables and lists of tables. A part in capitals matches any key.
-fn find<'a>(value: &'a Raw, path: &[&str]) -> Option<&'a Raw> {
-    let Some((first, rest)) = path.split_first() else { return Some(value) };
-    if let RawKind::List(items) = &value.kind {
-        return items.iter().find_map(|item| find(item, path));
+/// Follows `path` from the table named `header`, and returns its last key under that key's header.
+/// A part in capitals matches any key. In a list of tables, it returns the whole item with the key.
+fn excerpt(table: &Raw, header: &[&str], path: &[&str], text: &str) -> Option<String> {
+    let (first, rest) = path.split_first()?;
+    if let RawKind::List(items) = &table.kind {
+        let item = items.iter().find(|item| excerpt(item, header, path, text).is_some())?;
+        let lines = Vec::from_iter(item.entries().iter().map(|entry| assignment(entry, text)));
+        return Some(format!("[[{}]]\n{}", header.join("."), lines.join("\n")));
     }
     let is_wildcard = first.bytes().all(|byte| byte.is_ascii_uppercase());
-    let mut entries = value.entries().iter().filter(|entry| is_wildcard || entry.key == *first);
-    entries.find_map(|entry| find(&entry.value, rest))
+    let mut entries = table.entries().iter().filter(|entry| is_wildcard || entry.key == *first);
+    entries.find_map(|entry| match (header, rest) {
+        ([], []) => Some(assignment(entry, text)),
+        (_, []) => Some(format!("[{}]\n{}", header.join("."), assignment(entry, text))),
+        _ => excerpt(&entry.value, &[header, &[&text[entry.at.clone()]]].concat(), rest, text),
+    })
+}
+
+fn assignment(entry: &Entry, text: &str) -> String {
+    format!("{} = {}", &text[entry.at.clone()], inline(&entry.value, text))
 }
 
 /// Returns a value on one line, with each key and scalar as `text` spells it.
@@ -86,8 +101,7 @@ fn inline(value: &Raw, text: &str) -> String {
     match &value.kind {
         RawKind::List(items) => format!("[{}]", Vec::from_iter(items.iter().map(|item| inline(item, text))).join(", ")),
         RawKind::Table(entries) => {
-            let entries = entries.iter().map(|it| format!("{} = {}", &text[it.at.clone()], inline(&it.value, text)));
-            format!("{{ {} }}", Vec::from_iter(entries).join(", "))
+            format!("{{ {} }}", Vec::from_iter(entries.iter().map(|entry| assignment(entry, text))).join(", "))
         }
         _ => text[value.at.clone()].to_owned(),
     }

@@ -9,17 +9,17 @@ use super::{Writer, summary};
 use crate::scenario::describe::catalog::Meaning;
 
 /// The shapes whose syntax is described once, under "Value types".
-const VALUE_TYPES: [(&str, Shape); 10] = [
-    ("Duration", Shape::Span),
-    ("Durations", Shape::Spans),
-    ("Offset", Shape::Shift),
-    ("Offsets", Shape::Shifts),
-    ("Delay", Shape::Delay),
-    ("Percentage", Shape::Odds),
-    ("Names", Shape::Names),
-    ("Targets", Shape::Target),
-    ("Nodes", Shape::Nodes),
-    ("Groups", Shape::Groups),
+const VALUE_TYPES: [Shape; 10] = [
+    Shape::Span,
+    Shape::Spans,
+    Shape::Shift,
+    Shape::Shifts,
+    Shape::Delay,
+    Shape::Odds,
+    Shape::Names,
+    Shape::Target,
+    Shape::Nodes,
+    Shape::Groups,
 ];
 
 /// The keys and tables that already have an entry.
@@ -27,8 +27,6 @@ const VALUE_TYPES: [(&str, Shape); 10] = [
 pub(super) struct Described {
     /// The target of each key, by its whole declaration.
     keys: BTreeMap<String, String>,
-    /// The same for each list of keywords.
-    keywords: BTreeMap<&'static [(&'static str, &'static str)], String>,
     /// The page and the path of each table.
     tables: BTreeSet<(Option<&'static str>, String)>,
 }
@@ -60,15 +58,25 @@ fn title(path: &str) -> &str {
     path.strip_prefix("fault.TYPE.").or(path.strip_prefix("fault.")).unwrap_or(path)
 }
 
-fn value_type(shape: Shape) -> String {
-    let range = |low, high| if high >= i64::MAX as u64 { format!("≥{low}") } else { format!("{low}–{high}") };
-    let is_same = |(_, other): &&(&str, Shape)| std::mem::discriminant(other) == std::mem::discriminant(&shape);
-    match (shape, VALUE_TYPES.iter().find(is_same)) {
-        (_, Some((name, _))) => format!("[{name}](keys.md#value-types)"),
-        (Shape::Count(low, high), _) => format!("Integer {}", range(low, high)),
-        (Shape::Counts(low, high), _) => format!("Integer or range {}", range(low, high)),
-        (Shape::Integers(low, high), _) => format!("Integer or list of integers {}", range(low, high)),
-        _ => capitalized(shape.noun().trim_start_matches("a ")),
+/// Returns the sentences with a key's type and its default.
+fn type_and_default(key: &Param) -> String {
+    let range = |low, high| match high >= i64::MAX as u64 {
+        true => format!("of at least {low}"),
+        false => format!("from {low} to {high}"),
+    };
+    let is_same = |other: &Shape| std::mem::discriminant(other) == std::mem::discriminant(&key.shape);
+    let noun = key.shape.noun();
+    let shape = match key.shape {
+        _ if VALUE_TYPES.iter().any(is_same) => format!("[{noun}](keys.md#value-types)"),
+        Shape::Count(low, high) | Shape::Counts(low, high) | Shape::Integers(low, high) => {
+            format!("{noun} {}", range(low, high))
+        }
+        _ => noun.to_owned(),
+    };
+    match (key.default, key.default.value(&key.shape)) {
+        (_, Some(value)) => format!("Type: {shape}. Default: `{value}`."),
+        (DefaultValue::Required, None) => format!("Type: {shape}. This key is required."),
+        (_, None) => format!("Type: {shape}."),
     }
 }
 
@@ -95,10 +103,14 @@ impl Writer<'_> {
     fn keys(&mut self, level: usize, place: &Place<'_>, keys: &'static [Param]) {
         self.described.tables.insert((place.owner.page, place.path.clone()));
         let target = |key: &Param| self.described.keys.get(&format!("{key:?}"));
-        let shared = Vec::from_iter(keys.iter().filter_map(|key| Some(link(key.name, target(key)?))));
+        let item = |key: &Param| {
+            Some(format!("- {}: {} {}", link(key.name, target(key)?), sentence(key.doc), type_and_default(key)))
+        };
+        let shared = Vec::from_iter(keys.iter().filter_map(item));
         let own = Vec::from_iter(keys.iter().filter(|key| target(key).is_none()));
         if !shared.is_empty() {
-            self.pages.paragraph(&format!("Shared keys: {}.", shared.join(", ")));
+            self.pages.paragraph("These keys work in the same way as in the linked entries:");
+            self.pages.paragraph(&shared.join("\n"));
         }
         own.into_iter().for_each(|key| self.key(level, place, key));
     }
@@ -111,33 +123,19 @@ impl Writer<'_> {
         self.pages.link_mentions(format!("`{}` in `[{}]`", key.name, place.path), &target);
 
         self.pages.paragraph(&sentence(key.doc));
-        let default = match (key.default, key.default.value(&key.shape)) {
-            (_, Some(value)) => format!(", default `{value}`"),
-            (DefaultValue::Required, None) => ", required".to_owned(),
-            (_, None) => String::new(),
-        };
-        let example = self.examples.value(&path, place.workload());
-        // Only a key with a fixed path has a form for `--set`.
-        let is_in_list = ["fault.", "expect.sequence."].iter().any(|list| path.starts_with(list));
-        let is_fixed = !is_in_list && !path.contains(char::is_uppercase);
-        let example = if is_fixed { format!("{path}={example}") } else { format!("{}={example}", key.name) };
-        self.pages.paragraph(&format!("{}{default}.", value_type(key.shape)));
-        self.pages.example(&example);
+        self.pages.paragraph(&type_and_default(key));
         if let Shape::Choice(words) | Shape::ChoiceOrTable(words, _) = key.shape {
-            self.keywords(words, &link(title(&path), &target));
+            self.keywords(words);
         }
         self.details(key.name, key.doc).iter().for_each(|text| self.pages.paragraph(text));
+        self.pages.code("toml", &self.examples.excerpt(&path, place.workload()));
         if let Shape::Table(inner) | Shape::ChoiceOrTable(_, inner) = key.shape {
             self.keys(level + 1, &Place { path, ..place.clone() }, inner);
         }
     }
 
     /// Writes the values of a key. Those with an entry of their own, such as levels, are links.
-    fn keywords(&mut self, words: &'static [(&'static str, &'static str)], key: &str) {
-        if let Some(earlier) = self.described.keywords.get(words) {
-            return self.pages.paragraph(&format!("Values as for {earlier}."));
-        }
-        self.described.keywords.insert(words, key.to_owned());
+    fn keywords(&mut self, words: &[(&str, &str)]) {
         let mut links = Vec::new();
         for (word, doc) in words {
             let entry = self.all.iter().find(|meaning| meaning.has_name(word) && summary(meaning) == *doc);
@@ -153,8 +151,9 @@ impl Writer<'_> {
 
     pub(super) fn value_types(&mut self) {
         self.pages.heading(2, "Value types", "");
-        for (name, shape) in VALUE_TYPES {
-            self.pages.paragraph(&format!("- {name}: {}, such as {}.", shape.noun(), shape.example()));
+        self.pages.paragraph("Besides booleans, numbers, strings and tables, a key can take one of these types:");
+        for shape in VALUE_TYPES {
+            self.pages.paragraph(&format!("- {}, such as {}.", capitalized(shape.noun()), shape.example()));
         }
     }
 }

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use regex_lite::{Captures, Regex};
 
-/// A text with this many words is not repeated.
-const REPEATED_WORDS: usize = 9;
+use super::guide;
 
 /// The pages of the reference while they are written.
 #[derive(Default)]
@@ -14,10 +13,6 @@ pub(crate) struct Pages {
     current: &'static str,
     /// Each heading, as `page.md#anchor`.
     targets: BTreeSet<String>,
-    /// The link to the latest heading.
-    entry: String,
-    /// Long texts of the current page, each with the link to the entry that has it.
-    written: BTreeMap<String, String>,
     /// The link to each entry by the way that prose names it, such as "`within` in `[heal]`".
     mentions: BTreeMap<String, String>,
     /// For each page, groups of links. The first link of a group is its title.
@@ -28,7 +23,6 @@ impl Pages {
     /// Directs all further text to this page.
     pub(crate) fn open(&mut self, page: &'static str) {
         self.current = page;
-        self.written.clear();
     }
 
     pub(super) fn current(&self) -> &'static str {
@@ -39,20 +33,13 @@ impl Pages {
         *self.texts.entry(self.current).or_default() += &format!("\n{markdown}\n");
     }
 
-    /// Adds a code block of one line.
-    pub(super) fn example(&mut self, line: &str) {
-        self.paragraph(&format!("    {line}"));
+    pub(super) fn code(&mut self, language: &str, text: &str) {
+        self.paragraph(&format!("```{language}\n{text}\n```"));
     }
 
-    /// Returns `text`, or a link to an earlier entry of the page that has the same long text.
+    /// Returns `text`. Each entry is complete, and refers to no other for a part of its text.
     pub(crate) fn once(&mut self, text: &str) -> String {
-        if text.split(' ').count() < REPEATED_WORDS {
-            return text.to_owned();
-        }
-        match self.written.entry(text.to_owned()).or_insert_with(|| self.entry.clone()) {
-            first if *first == self.entry => text.to_owned(),
-            first => format!("as for {first}"),
-        }
+        text.to_owned()
     }
 
     /// Adds a heading, and returns the target for links to it. If the page already has its anchor,
@@ -62,7 +49,6 @@ impl Pages {
         let text = if self.targets.contains(&target(text)) { format!("{text} ({owner})") } else { text.to_owned() };
         let target = target(&text);
         assert!(self.targets.insert(target.clone()), "two headings have the anchor {target}");
-        self.entry = format!("[{text}]({target})");
         self.paragraph(&format!("{} {text}", "#".repeat(level.min(6))));
         target
     }
@@ -107,7 +93,7 @@ impl Pages {
         };
         let finish =
             |page: &str, text: &str| mention.replace_all(text, linked).replace(&format!("]({page}.md#"), "](#");
-        self.texts.iter().map(|(page, text)| (*page, finish(page, text))).collect()
+        self.texts.iter().map(|(page, text)| (*page, finish(page, &guide::framed(page, text)))).collect()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::pages::{escape, sentence};
+use super::pages::{escape, link, sentence};
 use super::{Writer, distinct, summary};
 use crate::scenario::describe::catalog::Meaning;
 
@@ -18,11 +18,6 @@ fn check(signature: &str) -> &str {
 impl Writer<'_> {
     /// Writes one entry for each signature, with its meaning in each protocol or workload.
     pub(super) fn properties(&mut self) {
-        self.pages.paragraph(
-            "A violation is named after its [check](checks.md#checks) and its property, operation or level. The suffixes \
-             `-process` and `-realtime` mark an anomaly that needs that order. An example enables the \
-             property, runs a planted bug that violates it, or expects that violation.",
-        );
         let all = Vec::from_iter(self.all.iter().filter(|meaning| meaning.page == Some("properties")));
         let mut signatures = distinct(all.iter().map(|meaning| signature(meaning)));
         signatures.sort_unstable();
@@ -43,25 +38,36 @@ impl Writer<'_> {
         for doc in &docs {
             let same = meanings.iter().filter(|meaning| summary(meaning) == *doc);
             let owners = Vec::from_iter(same.filter_map(|meaning| meaning.kind.strip_prefix("a property of ")));
-            // Its owners link to a property, and are named here only to tell its meanings apart.
-            self.pages.paragraph(&match docs.len() {
-                1 => sentence(doc),
-                _ => format!("For {}: {}.", escape(&owners.join(", ")), escape(doc)),
-            });
+            let owners = Vec::from_iter(owners.iter().flat_map(|owners| owners.split(", ")).map(|it| self.owner(it)));
+            let owners = if owners.is_empty() { String::new() } else { format!(" Applies to: {}.", owners.join(", ")) };
+            self.pages.paragraph(&format!("{}{owners}", sentence(doc)));
             self.details(name, doc).iter().for_each(|text| self.pages.paragraph(text));
         }
-        let expectation = || format!("expect.verdict.violation=\"{name}\"");
-        let key =
-            self.examples.enabling_keys().find(|(property, _)| *property == name).map(|(_, line)| line.to_owned());
-        self.pages.example(&key.or_else(|| self.planted_example(name)).unwrap_or_else(expectation));
+        if let Some((_, setting)) = self.examples.enabling_keys().find(|(property, _)| *property == name) {
+            self.pages.paragraph("A setting like this one enables the check:");
+            self.pages.code("toml", &setting);
+        } else if !self.planted_example(name) {
+            self.pages.code(
+                "toml",
+                &format!("[expect]   # to expect this violation\nverdict = {{ violation = \"{name}\" }}"),
+            );
+        }
     }
 
-    /// Returns the command that runs the first planted bug which this check or property catches.
-    pub(super) fn planted_example(&self, signature: &str) -> Option<String> {
+    /// Returns what a property applies to, as a link if that is a built-in protocol.
+    fn owner(&self, name: &str) -> String {
+        self.tables.protocol(name).map_or_else(|| escape(name), |_| link(name, &format!("protocols.md#{name}")))
+    }
+
+    /// Writes the command that runs the first planted bug which this check or property catches.
+    /// Returns whether there is such a bug.
+    pub(super) fn planted_example(&mut self, signature: &str) -> bool {
         let bugs = self.tables.protocols.iter().flat_map(|it| it.bugs.iter().map(move |bug| (it.name, bug)));
         let caught = bugs.filter(|(_, bug)| bug.caught_by == signature || check(bug.caught_by) == signature);
         let mut files = caught.map(|(protocol, bug)| format!("scenarios/negative/{protocol}-{}.toml", bug.name));
-        let file = files.find(|file| Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file).exists())?;
-        Some(format!("shaketable run {file}"))
+        let exists = |file: &String| Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file).exists();
+        let Some(file) = files.find(exists) else { return false };
+        self.pages.code("sh", &format!("shaketable run {file}   # a planted bug that this check catches"));
+        true
     }
 }

@@ -13,7 +13,7 @@ use super::*;
 use crate::execution::run_once::Subject;
 use crate::scenario::Scenario;
 use crate::scenario::describe::{explainer, texts};
-use crate::scenario::load::load;
+use crate::scenario::load::{load, raw};
 use crate::testing::fakes::Folder;
 use crate::trace::trace_writer::trace;
 
@@ -28,6 +28,11 @@ fn prose() -> String {
     let all = String::from_iter(rendered().into_iter().map(|(_, text)| text));
     let link = regex_lite::Regex::new(r"\[(`[^`]*`(?: in `[^`]*`)?)\]\([^)]*\)").unwrap();
     link.replace_all(&all, "$1").into_owned()
+}
+
+/// Returns the content of each TOML block, from the end of its opening line.
+fn toml_blocks(markdown: &str) -> impl Iterator<Item = &str> {
+    markdown.split("```toml").skip(1).map(|rest| rest.split_once("```").expect("the block ends").0)
 }
 
 /// Loads the scenarios of the examples, without executing their programs.
@@ -68,23 +73,43 @@ fn a_mention_becomes_a_link_only_in_prose() {
 #[test]
 fn a_key_without_an_example_is_reported() {
     let examples = Examples::read();
-    examples.value("network.absent", None);
+    examples.excerpt("network.absent", None);
     assert_eq!(examples.missing(), ["network.absent"]);
+}
+
+#[test]
+fn every_example_is_toml_as_users_write_it() {
+    let all = String::from_iter(rendered().into_iter().map(|(_, text)| text));
+    for example in toml_blocks(&all) {
+        raw::read(example).unwrap_or_else(|error| panic!("{example}: {error}"));
+        assert!(example.contains(" = "), "{example}");
+    }
+    for expected in [
+        "nodes = 5",
+        "[network]\nloss = \"1%\"",
+        "[clients]\nworkload = \"kv\"\ncas = 30",
+        "[[fault]]\ncrash = { node = \"it\", when = { committed = 100 } }",
+        "[program.groups.db.healthcheck]\ncommand = \"./admin ping\"",
+        "[program.groups.api.mounted-files.\"/etc/token\"]\nuid = 999",
+        "[check]\nleases = true",
+    ] {
+        assert!(toml_blocks(&all).any(|example| example.trim() == expected), "{expected}");
+    }
+}
+
+#[test]
+fn a_page_defines_the_terms_that_it_and_its_definitions_use() {
+    let terms = |page, text| Vec::from_iter(guide::terms(page, text).into_iter().map(|(term, _)| term));
+    assert_eq!(terms("keys", "Permanent faults, and a healthy zxid."), ["heal", "permanent fault"]);
+    assert_eq!(terms("protocols", "a `zxid`"), ["epoch", "zxid"]);
 }
 
 #[test]
 fn the_pages_omit_no_declaration_and_no_text() {
     let (tables, prose) = (Tables::shipped(), prose());
     let is_shown = |text: &str| memchr::memmem::find(prose.as_bytes(), text.as_bytes()).is_some();
-    let bugs = tables.protocols.iter().flat_map(|protocol| protocol.bugs.iter().map(|bug| bug.doc));
-    let milestones = tables.protocols.iter().flat_map(|it| it.milestones.iter().map(|it| (it.name, it.doc)));
-    let (named, mut omitted): (Vec<&str>, BTreeSet<&str>) = milestones.unzip();
-    omitted.extend(bugs);
-    let all = meanings(&tables);
-    omitted.extend(all.iter().filter(|meaning| is_only_named(meaning)).map(summary));
-    let declared = all.iter().map(summary);
-    let texts = declared.chain(texts::entries().into_iter().flat_map(|entry| entry.paragraphs)).chain(named);
-    let texts = texts.filter(|text| !omitted.contains(text));
+    let declared = meanings(&tables).into_iter().map(|meaning| summary(&meaning));
+    let texts = declared.chain(texts::entries().into_iter().flat_map(|entry| entry.paragraphs));
     let missing = Vec::from_iter(texts.filter(|text| !is_shown(&escape(text)) && !is_shown(&capitalized(text))));
     assert!(missing.is_empty(), "check the kinds and names of {missing:#?}");
 }
@@ -96,8 +121,8 @@ fn every_key_and_fault_has_a_heading_and_an_example() {
     for entry in prose.split("\n##") {
         let (Some(title), mut paragraphs) = (entry.split('`').nth(1), entry.split("\n\n").skip(1)) else { continue };
         let name = title.rsplit('.').next().unwrap();
-        let examples = [format!("\n    {title}="), format!("\n    {name}="), format!("[[fault]]\n{name} = {{")];
-        if examples.iter().any(|example| entry.contains(example)) {
+        let sets_it = |example: &str| ["\n", " "].iter().any(|start| example.contains(&format!("{start}{name} = ")));
+        if toml_blocks(entry).any(sets_it) {
             entries.insert((name, paragraphs.next().unwrap().to_owned()));
         }
     }
@@ -135,8 +160,8 @@ fn the_examples_load_and_each_of_their_properties_has_an_entry() {
 #[test]
 fn the_keys_that_enable_properties_load() {
     let tables = Tables::shipped();
-    for (_, line) in Examples::read().enabling_keys() {
-        let text = format!("protocol = 'raft'\nraft.read = 'lease'\nheal = {{}}\n{line}\n");
+    for (_, setting) in Examples::read().enabling_keys() {
+        let text = format!("protocol = 'raft'\nraft.read = 'lease'\nheal = {{}}\n{setting}\n");
         load(Path::new("some.toml"), &text, &tables).unwrap_or_else(|error| panic!("{error}"));
     }
 }
