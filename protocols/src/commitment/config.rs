@@ -19,7 +19,8 @@ const IN_DOUBT: Param = Param::span(
 const SURVIVORS: Param = optional_count(
     "survivors",
     65_534,
-    "number of live nodes that is claimed to be enough to serve clients; defaults to all nodes, because lists are not replicated",
+    "number of running nodes with which the liveness check expects the cluster to serve clients. The default is all \
+     nodes, because the data is not replicated",
 );
 
 /// The parameters of `[two-phase]`.

@@ -53,7 +53,9 @@ pub static PARAMS: &[Param] = &[
     Param::optional(
         "tombstone-grace",
         Shape::Span,
-        "tombstone grace period, which must exceed the longest time that a message with a version is in flight, including fault delays; a tombstone is garbage-collected once every node has confirmed twice, this far apart, that it holds no other version of the key (if unset, never)",
+        "grace period of tombstones. A tombstone is garbage-collected once every node has confirmed twice, this far \
+         apart, that it holds no other version of the key. The period must exceed the longest time that a message is \
+         in flight, including delays from faults. By default, tombstones are never collected",
     ),
     Param::optional(
         "journal-limit",

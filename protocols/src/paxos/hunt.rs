@@ -44,8 +44,9 @@ pub(super) const MODES: &[Mode] = &[
 ];
 
 /// The conditions of [`stable_leader`].
-pub(super) const STABLE_LEADER: &str = "no message is lost or reordered, and a heartbeat interval and two round trips \
-    are shorter than the election timeout; with plain elections, also no link stays cut and no member is removed";
+pub(super) const STABLE_LEADER: &str = "no message is lost or reordered, and a heartbeat interval plus two round \
+    trips is shorter than the election timeout. With plain elections, the guarantee also requires that no link stays \
+    cut and no member is removed";
 
 pub(super) fn stable_leader(args: &mut Args, plan: &mut Plan) -> bool {
     if args.choice("elections") == "plain" {

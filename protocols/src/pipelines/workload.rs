@@ -26,7 +26,8 @@ static PARAMS: &[Param] = &[
     optional_count(
         "partitions",
         8,
-        "the number of partitions that clients use, from k1; at most `num-partitions` (if unset, 2, or 1 if the topic has only one)",
+        "the number of partitions that clients use, counted from k1. It must not exceed `num-partitions`. The \
+         default is 2, or 1 if the topic has only one partition",
     ),
     Param::odds("transactions", "30%", "the share of writes that are transactions on several partitions"),
     Param::odds("polls", "30%", "the probability that a client polls a partition after it has written to it"),

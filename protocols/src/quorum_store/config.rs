@@ -33,7 +33,8 @@ pub static PARAMS: &[Param] = &[
 pub(super) const TRANSFER_BATCH: Param = Param::optional(
     "transfer-batch",
     Shape::Count(1, 65_535),
-    "number of records after which a message of a membership change takes no further key (if unset, 256)",
+    "limit on the size of a message that moves keys in a membership change: once it has this many records, no \
+     further key is added (if unset, 256)",
 );
 
 const MEMBERS: Param = Param::optional(

@@ -84,8 +84,9 @@ pub static PARAMS: &[Param] = &[
     Param::optional(
         "tick",
         Shape::Span,
-        "the period of each server's logical clock, as in etcd: election timers, heartbeats and the leader's lease \
-              count its ticks, and a higher term restarts the election timer (if unset, timers are continuous)",
+        "the interval between the ticks of a logical clock on each server, as in etcd. Election timers, heartbeats \
+         and the leader's lease then count ticks, and a message with a higher term restarts the election timer. By \
+         default, there are no ticks, and timers are continuous",
     ),
     WAIT_FOR_SYNC,
 ];

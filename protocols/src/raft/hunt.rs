@@ -56,8 +56,9 @@ pub(super) const MODES: &[Mode] = &[
 ];
 
 /// The conditions of [`stable_leader`].
-pub(crate) const STABLE_LEADER: &str = "no message is lost or reordered, and a heartbeat interval and two round trips \
-    are shorter than the election timeout; without pre-vote, also no link stays cut and no server is removed";
+pub(crate) const STABLE_LEADER: &str = "no message is lost or reordered, and a heartbeat interval plus two round \
+    trips is shorter than the election timeout. Without pre-vote, the guarantee also requires that no link stays cut \
+    and no server is removed";
 
 /// Restricts a run of any protocol with Raft's parameters (Ongaro's thesis §3.9, §4.2.3 and §9.6).
 pub(crate) fn stable_leader(args: &mut Args, plan: &mut Plan) -> bool {

@@ -49,7 +49,8 @@ const OWN: [Param; 7] = [
 protocol! {
     name: "registry",
     doc: "coordination service on Raft: watches, leases, and locks with fencing tokens (etcd; Burrows 2006)",
-    tolerates: "the same faults as Raft among the servers; any fault on agents; the store must not lose its disk",
+    tolerates: "the same faults as Raft among the servers; any fault on agents; any fault on the store, except the \
+        loss of its disk",
     notation: "`r7` is a revision; `s7` is the session opened at that revision; `#7` is a fencing token",
     milestones: milestones::ALL,
     nodes: Registry,

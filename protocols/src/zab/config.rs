@@ -54,13 +54,16 @@ pub static PARAMS: &[Param] = &[
         "snapshot-every",
         1..=1_000_000,
         200,
-        "number of commits after which a server starts a snapshot; after the first minute of a run, at least an eighth of the size of the tree",
+        "number of commits after which a server starts a snapshot. After the first minute of a run, the number is \
+         raised to an eighth of the size of the tree if that is more",
     ),
     Param::count(
         "chunk",
         1..=65_535,
         4,
-        "number of snapshot entries, results and sessions written per heartbeat; after the first minute of a run, at least a sixteenth of the tree",
+        "number of entries, results and sessions that a server writes to a snapshot in each heartbeat interval. \
+         After the first minute of a run, the number is raised to a sixteenth of the size of the tree if that is \
+         more",
     ),
     Param::flag(
         "every-event",

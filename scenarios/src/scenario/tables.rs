@@ -143,8 +143,8 @@ pub(crate) static SECTIONS: &[Section] = &[
     },
     Section {
         name: "heal",
-        doc: "when all faults end, and how long the cluster then has to recover; without this table, the faults \
-             of a protocol end after `duration`",
+        doc: "when all faults end, and how long the cluster then has to recover. Without this table, the faults of a \
+            Rust protocol end after `duration`",
         params: HEAL,
     },
     Section {
@@ -156,8 +156,8 @@ pub(crate) static SECTIONS: &[Section] = &[
     Section { name: "check", doc: "the checks to run", params: CHECK },
     Section {
         name: "limits",
-        doc: "resource limits of a run; all but `compute` and `memory-mib` are counts, which give the same verdict \
-             on every machine",
+        doc: "resource limits of a run. All limits except `compute` and `memory-mib` count simulated events, so they \
+            give the same verdict on every machine",
         params: LIMITS,
     },
     Section { name: "expect", doc: "the expected result of the scenario", params: EXPECT },
@@ -188,29 +188,31 @@ pub(crate) static TOP: &[Param] = &[
     Param::optional(
         "nodes",
         Shape::Count(1, 1_000),
-        "the number of nodes, at most 100 except in `ring` and `dynamo`; by default, the smallest cluster of at least three that the protocol accepts, and `hunt` samples other sizes",
+        "the number of nodes. The limit is 100, except in `ring` and `dynamo`. By default, a run has the smallest \
+         cluster of at least three nodes that the protocol accepts, and `hunt` samples other sizes",
     ),
     Param::optional(
         "duration",
         Shape::Span,
-        "the length of a run, in simulated time; by default 10s, or until the deadline of `[heal]`, and `hunt` \
-             samples other lengths",
+        "the length of a run, in simulated time. The default is 10s, or `at` plus `within` in `[heal]` if that is \
+         longer. Without this key, `hunt` samples other lengths",
     ),
     Param::optional(
         "seeds",
         Shape::Text,
-        "the range of seeds, end excluded: \"0..200\"; by default 100 seeds, or as many as the expected \
-             violation needs",
+        "the range of seeds, such as \"0..200\", which excludes its end. By default, a sweep has 100 seeds, or as \
+         many as `within-seeds` allows for an expected violation",
     ),
     Param::flag(
         "twice",
         false,
-        "whether every seed runs twice, to detect nondeterminism; otherwise only failing seeds and one in 64 do",
+        "whether every seed runs twice, to detect nondeterminism. By default, only the failing seeds and one in 64 \
+         of the others run twice",
     ),
     Param::optional(
         "columns",
         Shape::Names,
-        "the figures that the table of a sweep shows: [\"max failover\", \"p50:clients\"]",
+        "the figures that the table of a sweep shows, such as [\"max failover\", \"p50:clients\"]",
     ),
 ];
 
@@ -225,13 +227,14 @@ pub(crate) static EXPECT: &[Param] = &[
     Param::optional(
         "reach",
         Shape::Table(REACH),
-        "minimum coverage, summed over all seeds, including the protocol's milestones; a scenario that falls \
-             short fails even without a violation",
+        "goals for coverage: the number of times that each named counter or milestone must be reached, summed over \
+         all seeds. A scenario that misses a goal has the result `nothing tested`",
     ),
     Param::flag(
         "every-fault-strikes",
         true,
-        "whether each `[[fault]]` must be injected, in about half of the seeds or more; `false` makes the faults optional",
+        "whether each `[[fault]]` must be injected in at least about half of the seeds. With `false`, the faults are \
+         optional",
     ),
     Param::optional(
         MAX_OUTAGE,
@@ -246,9 +249,14 @@ pub(crate) static EXPECT: &[Param] = &[
     Param::optional(
         FIGURE_BOUNDS,
         Shape::Names,
-        "bounds on any figures: [\"lag <= 10\", \"failover <= 500ms in 99%\"]",
+        "limits on the figures of each run, such as [\"lag <= 10\", \"failover <= 500ms in 99%\"]",
     ),
-    Param::optional(SEQUENCE, Shape::Table(&ITEM), "a list of such events, which must occur in order in every run"),
+    Param::optional(
+        SEQUENCE,
+        Shape::Table(&ITEM),
+        "a list of events that must occur in this order in every run. \
+        Each event is a table with the keys below",
+    ),
 ];
 
 /// The keys of `max-latency = { … }`.
@@ -305,10 +313,16 @@ static RECORDED: &[Param] = &[
     optional(
         "execution-model",
         Shape::Count(1, 1_000_000),
-        "the version of the execution model, which says how to read the cause; 1 by default",
+        "the version of the execution model under which a case of programs was recorded. It only determines how \
+         `cause` is read, and is 1 by default",
     ),
     optional("cause", Shape::Text, "the message of a crash or a failed test, or the service that did not recover"),
-    optional("stated-checks", Shape::Flag, "whether [check] names each rule of consensus that the run has set aside"),
+    optional(
+        "stated-checks",
+        Shape::Flag,
+        "whether `[check]` in this case lists every rule of consensus that was \
+        disabled in the run",
+    ),
     optional("minimal-faults", Shape::Flag, "whether experiments have shown that the failure needs each fault"),
     optional("recovery-bound", Shape::Span, "the recovery bound of a case of programs before it was shrunk"),
     optional(
@@ -320,7 +334,7 @@ static RECORDED: &[Param] = &[
     optional(
         "search-seeds",
         Shape::Count(1, 1_000_000),
-        "scales the minimum number of variations to try if the programs differ from the recording",
+        "a factor for the minimum number of variations that are tried if the programs differ from the recorded ones",
     ),
     optional("aims", Shape::Names, "the events at which faults were injected, each as \"fault N EVENT NODE [+DELAY]\""),
     optional(
@@ -330,16 +344,51 @@ static RECORDED: &[Param] = &[
     ),
     optional("location", Shape::Text, "the directory of a regression case, relative to its project"),
     crate::stored::program_cases::SCENARIO_DIGEST,
-    optional("scenario-settings", Shape::Names, "hashes of the original scenario's values, to merge its changes"),
+    optional(
+        "scenario-settings",
+        Shape::Names,
+        "hashes of the values in the original scenario, which show the keys \
+        that have changed there since the case was saved",
+    ),
     optional("scenario-text", Shape::Text, "the original scenario, if a command such as `test` has generated it"),
     optional("test", Shape::Text, "the test that sent the request of a crash or a race"),
-    optional("senders", Shape::Names, "the test of each similar write, to follow a request into another test"),
-    optional("write-kinds", Shape::Names, "a digest of each kind of write in the suite, to recognize new kinds"),
+    optional(
+        "senders",
+        Shape::Names,
+        "the tests that sent writes like the failing one, so that the request is still \
+        found if it moves to another test",
+    ),
+    optional(
+        "write-kinds",
+        Shape::Names,
+        "a digest of each kind of write request that the suite sent, so that new \
+        kinds can be recognized",
+    ),
     optional("passed-marks", Shape::Count(0, 1_000_000), "the number of unnamed tests that passed without faults"),
-    optional("skipped-marks", Shape::Count(0, 1_000_000), "the number of those that were skipped"),
-    optional("patterns", Shape::Names, "the fault patterns that had this failure too; a fix must pass them"),
-    optional("pattern-window", Shape::Span, "the time before the heal with which the patterns were measured"),
-    optional("waived", Shape::Names, "the doubts despite which `--accept diverged` has accepted the fix"),
+    optional(
+        "skipped-marks",
+        Shape::Count(0, 1_000_000),
+        "the number of unnamed tests that were skipped without \
+        faults",
+    ),
+    optional(
+        "patterns",
+        Shape::Names,
+        "the fault patterns that caused this failure too. A fix must also pass these \
+        patterns",
+    ),
+    optional(
+        "pattern-window",
+        Shape::Span,
+        "the length of the period before the heal in the runs that tried the \
+        recorded `patterns`",
+    ),
+    optional(
+        "waived",
+        Shape::Names,
+        "the reasons for doubting the fix that `regress refresh --accept diverged` has \
+        overridden",
+    ),
     optional("files", Shape::Names, "the host files that programs read, each as \"SHA256  PATH\""),
     Param::optional("acted", Shape::Names, "how often each fault took effect, in file order, each as \"KIND ×TIMES\""),
     Param::optional(

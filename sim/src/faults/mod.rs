@@ -81,7 +81,9 @@ pub static SCHEDULE: &[Param] = &[
         name: "every",
         shape: Shape::Delay,
         default: DefaultValue::Absent,
-        doc: "inject the fault repeatedly, waiting this long (sampled from the range or distribution) before each injection; an exponential or lognormal one skips a target that it still affects, so an exponential mean is the mean time to a failure",
+        doc: "inject the fault repeatedly, waiting this long (sampled from the range or distribution) before each \
+            injection. With an exponential or lognormal distribution, an injection is skipped if the fault is still \
+            active on the same target. An exponential mean is therefore the mean time to a failure",
     },
     Param {
         name: "when",
@@ -93,10 +95,8 @@ pub static SCHEDULE: &[Param] = &[
         name: "after",
         shape: Shape::Text,
         default: DefaultValue::Absent,
-        doc: "inject the fault when a node reaches this protocol milestone while the `when` conditions hold; `times` \
-             defaults to 1; all protocols also have \"deposed-leader\" (`sender` advances as the leader while `it` \
-             still leads an earlier epoch) and \"surprise\" (a redelivered message from `sender` changes the role, \
-             epoch or leader of `it` in a new or rare way)",
+        doc: "inject the fault when a node reaches this milestone, provided that any `when` conditions hold; `times` \
+            defaults to 1",
     },
     Param {
         name: "on-message",

@@ -28,8 +28,8 @@ static REDELIVER: [Param; 6] = [
         name: "sent",
         shape: Shape::Span,
         default: DefaultValue::Absent,
-        doc: "each link delivers its last message that was sent up to this time; by default, a random time at which \
-             a role or an epoch changed, or a fault began",
+        doc: "each link delivers the last message that was sent on it up to this time. By default, the time is a \
+            random moment at which a role or an epoch changed, or a fault began",
     },
     Param {
         name: "max-age",
@@ -41,8 +41,8 @@ static REDELIVER: [Param; 6] = [
         name: "replies",
         shape: Shape::Count(0, 8),
         default: DefaultValue::Value(Literal::Count(0)),
-        doc: "the number of further messages that pass cuts: the receiver's reply to the sender, the reply to that, \
-             and so on",
+        doc: "the number of follow-up messages that are also delivered across cut links: the receiver's reply to the \
+            sender, the reply to that, and so on",
     },
 ];
 

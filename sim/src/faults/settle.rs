@@ -44,8 +44,8 @@ pub(super) const NTH: Param = Param {
     name: "nth",
     shape: Shape::Count(1, u64::MAX),
     default: DefaultValue::Absent,
-    doc: "only the n-th message of its type on its link, counted from 1: within `epoch` if that is set, otherwise \
-         since the start of the run",
+    doc: "affect only the n-th message of its type on its link, counted from 1. If `epoch` is set, the count starts \
+        in that epoch, and otherwise at the start of the run",
 };
 
 /// Returns the messages that [`MESSAGE`], [`EPOCH`] and [`NTH`] select.

@@ -73,9 +73,10 @@ pub static ON_MESSAGE: &[Param] = &[
         name: "kind",
         shape: Shape::Text,
         default: DefaultValue::Required,
-        doc: "the message type, such as \"AppendEntries\"; messages between clients and nodes are \"Request\" and \
-             \"Answer\"; a decoded request of a program is \"request KIND\", such as \"request SET\"; \"unsynced KIND\" \
-             fires when a handler writes, and sends such a message without waiting for a sync",
+        doc: "the message type, such as \"AppendEntries\". Messages between clients and nodes have the types \
+            \"Request\" and \"Answer\". A request to a program whose protocol is decoded has a type such as \
+            \"request SET\". A type such as \"unsynced Vote\" matches if a handler writes to its disk, and sends a \
+            Vote without waiting for the sync",
     },
     Param {
         name: "nth",

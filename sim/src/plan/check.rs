@@ -17,15 +17,15 @@ pub static CHECK: &[Param] = &[
         name: "level",
         shape: Shape::Choice(LEVELS),
         default: DefaultValue::Absent,
-        doc: "the consistency level that the client history must satisfy; by default the protocol's, or else the \
-             first level of the model",
+        doc: "the consistency level that the client history must satisfy. The default is the level that the protocol \
+            declares, or else the first level of the model",
     },
     Param {
         name: "model",
         shape: Shape::Text,
         default: DefaultValue::Absent,
-        doc: "the model against which the client history is checked; by default the protocol's, or else the \
-             workload's own",
+        doc: "the model against which the client history is checked, such as \"register\". The default is the model \
+            that the protocol declares, or else the workload's own model",
     },
     Param {
         name: "sessions",
@@ -34,7 +34,8 @@ pub static CHECK: &[Param] = &[
             ("node", "the operations of a client that one node has served form one session"),
         ]),
         default: DefaultValue::Absent,
-        doc: "the sessions whose order a weaker level preserves; by default the protocol's, or else `client`",
+        doc: "which operations form a session, for the consistency levels that preserve the order of each session. \
+            The default is \"client\", unless the protocol declares another value",
     },
     Param {
         name: "isolation",
@@ -60,15 +61,14 @@ pub static CHECK: &[Param] = &[
         name: "consensus",
         shape: Shape::Flag,
         default: DefaultValue::Absent,
-        doc: "`false` if the nodes are not one consensus group, which disables the checks of their roles, epochs and \
-             logs; `true` checks the rules of consensus even if `invariants` or an expected violation leaves them out",
+        doc: "whether the nodes are checked as one consensus group",
     },
     Param {
         name: "disable",
         shape: Shape::Names,
         default: DefaultValue::Absent,
-        doc: "the properties that are set aside, named as in reports, such as liveness/catch-up or assertion/ID; runs \
-             continue past their violations",
+        doc: "the properties that are not checked, named as in reports, such as liveness/catch-up or assertion/ID. A \
+            run continues after it has violated one of them",
     },
     Param {
         name: "beyond-assumptions",
@@ -88,8 +88,8 @@ pub static CHECK: &[Param] = &[
         name: "leader-changes",
         shape: Shape::Count(0, 1_000_000),
         default: DefaultValue::Absent,
-        doc: "the maximum number of leader changes once half of `within` has passed after the heal; unlimited by \
-              default",
+        doc: "the maximum number of leader changes in a recovered cluster. Counting begins when half of `within` has \
+            passed after the heal. By default, there is no limit",
     },
     Param {
         name: "states",

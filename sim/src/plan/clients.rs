@@ -15,7 +15,7 @@ pub static CLIENTS: &[Param] = &[
         name: "count",
         shape: Shape::Count(1, 1_000),
         default: DefaultValue::Value(Literal::Count(4)),
-        doc: "the number of clients; with `rate`, 100 by default, except for programs",
+        doc: "the number of clients. If a Rust protocol's clients have a `rate`, the default is 100",
     },
     Param {
         name: "start",
@@ -39,15 +39,15 @@ pub static CLIENTS: &[Param] = &[
         name: "pause",
         shape: Shape::Delay,
         default: DefaultValue::Value(Literal::Table("uniform", &["0ms", "20ms"])),
-        doc: "closed loop: a client's think time between operations; open loop: the interval between operations across \
-             all clients",
+        doc: "in a closed loop, the time that a client waits between two operations. In an open loop, the interval \
+            between two operations of all clients together",
     },
     Param {
         name: "rate",
         shape: Shape::Count(1, 10_000_000),
         default: DefaultValue::Absent,
-        doc: "the mean number of operations that arrive per second, as a Poisson process; each queues until a client \
-             is idle, and its latency includes that time; replaces `loop` and `pause`",
+        doc: "the mean number of operations that arrive per second, as a Poisson process. Each operation queues \
+            until a client is idle, and its latency includes that time. This key replaces `loop` and `pause`",
     },
     Param {
         name: "value-size",
@@ -100,7 +100,8 @@ pub static CLIENTS: &[Param] = &[
             ("random", "each client starts at a random node, and an open loop uses its first idle client"),
         ]),
         default: DefaultValue::Absent,
-        doc: "how requests are distributed; \"round-robin\" for open loops and programs, otherwise \"random\"",
+        doc: "how requests are distributed over the nodes. The default is \"round-robin\" for open loops and for \
+            programs, and otherwise \"random\"",
     },
     Param {
         name: "until",

@@ -49,8 +49,9 @@ pub static NETWORK: &[Param] = &[
         name: "bandwidth",
         shape: Shape::Count(1, 1_000_000_000_000),
         default: DefaultValue::Absent,
-        doc: "the bytes per second that each node can send, and also receive, on all its links together; \
-             125_000_000 is 1 Gbit/s; messages are measured as JSON; unlimited by default",
+        doc: "the number of bytes per second that each node can send on all its links together. A node can receive \
+            the same amount. Messages are measured as JSON, and 125_000_000 is 1 Gbit/s. By default, there is no \
+            limit",
     },
 ];
 

@@ -14,8 +14,12 @@ pub static LEVELS: &[(&str, &str)] = &[
     ("linearizable", "operations appear to take effect one at a time, each between its invocation and its return"),
     ("ordered-sequential", "updates are linearizable; reads may be stale, but follow the order of their session"),
     ("sequential", "one order of all operations explains every result, and preserves the order of each session"),
-    ("causal-convergence", "causal, and all sessions agree on one order of the writes"),
-    ("causal-memory", "causal, and one order of the writes explains all reads of each session"),
+    ("causal-convergence", "the level `causal` holds, and all sessions agree on one order of the writes"),
+    (
+        "causal-memory",
+        "the level `causal` holds, and for each session, one order of the writes explains all of its \
+        reads",
+    ),
     ("causal", "no read returns a value that a causally preceding write has overwritten"),
     ("session-guarantees", "all four session guarantees hold with one order of versions"),
     ("read-your-writes", "a read returns no version older than its session's own writes"),
@@ -44,9 +48,13 @@ pub static LEVELS: &[(&str, &str)] = &[
     ISOLATION_LEVELS[18],
     ISOLATION_LEVELS[19],
     ("increasing", "model `fenced-lock`: each token is greater than all tokens issued before it was requested"),
-    ("exclusive", "model `fenced-lock`: increasing, and each holder releases before a greater token is issued"),
+    (
+        "exclusive",
+        "model `fenced-lock`: the level `increasing` holds, and each holder releases the lock before a \
+        greater token is issued",
+    ),
     ("unique", "model `unique-ids`: no identifier is issued twice"),
-    ("solvent", "model `bank`: balanced, and no read shows a negative balance"),
+    ("solvent", "model `bank`: every read has the same total, and no read shows a negative balance"),
     ("balanced", "model `bank`: every read has the same total"),
     ("consistent", "model `log`: all consumers see the same records, and none is skipped"),
     ("convergent", "model `broadcast`: final reads have every acknowledged message"),
@@ -72,9 +80,17 @@ pub const ISOLATION_LEVELS: &[(&str, &str)] = &[
     ("repeatable-read", "equivalent to serializable, because there are no predicate reads"),
     ("read-committed", "transactions read only committed data"),
     ("read-uncommitted", "appends of different transactions are not interleaved"),
-    ("parallel-snapshot-isolation", "consistent view, and each transaction sees its own writes"),
-    ("consistent-view", "read committed, and a transaction sees all writes of those that it depends on"),
-    ("causal-cerone", "read atomic, and a transaction sees everything that the transactions it sees have seen"),
+    ("parallel-snapshot-isolation", "the level `consistent-view` holds, and each transaction sees its own writes"),
+    (
+        "consistent-view",
+        "transactions read only committed data, and each sees all writes of the transactions that it \
+        depends on",
+    ),
+    (
+        "causal-cerone",
+        "the level `read-atomic` holds, and a transaction that sees another also sees everything that \
+        the other has seen",
+    ),
     ("read-atomic", "a transaction sees all writes of another, or none"),
     ("monotonic-atomic-view", "once a transaction has seen a write of another, its later reads see all of them"),
     ("strong-read-committed", "read committed, with dependencies that agree with real time"),

@@ -11,28 +11,31 @@ pub static HEAL: &[Param] = &[
         name: "at",
         shape: Shape::Span,
         default: DefaultValue::Absent,
-        doc: "the time at which all faults end, except permanent ones; by default 60% of the duration, or \
-             without [heal] its end",
+        doc: "the time at which all faults end, except permanent ones. The default is 60% of the duration, or later \
+            if a stated fault lasts longer",
     },
     Param {
         name: "within",
         shape: Shape::Span,
         default: DefaultValue::Absent,
-        doc: "the recovery bound: the longest time that a client or a lagging node may wait after the heal; by \
-             default 60s or ten of the protocol's timeouts, or at least 3min for programs other than Maelstrom nodes",
+        doc: "the recovery bound: the longest time that a client or a lagging node may wait after the heal. For a \
+            Rust protocol, the default is 60s, or ten of its timeouts if that is longer. Programs other than \
+            Maelstrom nodes get at least 3min",
     },
     Param {
         name: "extend-to",
         shape: Shape::Span,
         default: DefaultValue::Absent,
-        doc: "replaces the recovery bound; `within` is then only the time until the first check of a recovered cluster",
+        doc: "a recovery bound that replaces `within`. With this key, `within` is only the time after which the \
+            cluster is first checked for its recovery",
     },
     Param {
         name: "restore-quorum",
         shape: Shape::Flag,
         default: DefaultValue::Absent,
         doc: "whether the heal also ends permanent faults, beginning with the latest, until the healthy nodes are a \
-             quorum; by default it does so only for generated faults, in a file that states no permanent one",
+            quorum. By default, a `[heal]` does so only for generated faults, and only if the file states no \
+            permanent fault itself",
     },
 ];
 

@@ -16,8 +16,8 @@ pub static LIMITS: &[Param] = &[
         name: "events",
         shape: Shape::Count(1, u64::MAX),
         default: DefaultValue::Value(Literal::Count(50_000_000)),
-        doc: "the maximum number of events in a run, and of the times that faults find no target; beyond it the run is \
-             inconclusive",
+        doc: "the maximum number of events in a run, beyond which the run is inconclusive. The same limit applies to \
+            the number of times that faults find no target",
     },
     Param {
         name: "pending",
@@ -35,8 +35,8 @@ pub static LIMITS: &[Param] = &[
         name: "storm",
         shape: Shape::Count(1, u64::MAX),
         default: DefaultValue::Absent,
-        doc: "programs only: the number of repeated messages that is a message storm, which is inconclusive; 5000 by \
-             default",
+        doc: "for programs only: the number of repeated messages that counts as a message storm, which makes the run \
+            inconclusive. The default is 5000",
     },
     Param::span("compute", "5s", "the maximum real CPU time of one event; exceeding it is a runaway violation"),
     Param::count("memory-mib", 16..=1 << 30, 4_096, "the maximum memory of a run; beyond it the run is inconclusive"),
@@ -51,8 +51,8 @@ pub static LIMITS: &[Param] = &[
             ("unbounded", "journals and objects keep growing, so a long run may take quadratic time"),
         ]),
         default: DefaultValue::Absent,
-        doc: "whether a long run bounds its journals and objects; defaults to `bounded`, and to `unbounded` in a \
-             saved case",
+        doc: "whether a long run limits the size of its journals and objects. The default is `bounded`, except in a \
+            saved case",
     },
 ];
 

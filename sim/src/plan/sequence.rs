@@ -29,11 +29,17 @@ pub static EVENT: [Param; 4] = [
     key(
         "when",
         Shape::Table(&STATE),
-        "a state; with `after` or `on-message`, that of the node which acts, after its handler",
+        "the event is that a state is reached. Together with `after` or `on-message`, it is a condition on the state \
+         that the acting node has after that event",
     ),
     key("after", Shape::Text, "a node reaches this milestone"),
     key("on-message", Shape::Table(ON_MESSAGE), "a message is delivered or sent; `nth` counts from the previous event"),
-    key("returns", Shape::Text, "an operation returns, optionally with this result: \"c1#2 none\""),
+    key(
+        "returns",
+        Shape::Text,
+        "the named operation returns, optionally with a given result. For example, \"c1#2 \
+        none\" means that the second operation of client c1 returns `none`",
+    ),
 ];
 
 /// The keys of an item of the list.
@@ -42,7 +48,12 @@ pub static ITEM: [Param; 5] = [
     EVENT[1],
     EVENT[2],
     EVENT[3],
-    key("not", Shape::Table(&EVENT), "an event that must not occur between the adjacent events"),
+    key(
+        "not",
+        Shape::Table(&EVENT),
+        "an event that must not occur between the previous and the next event of the \
+        list",
+    ),
 ];
 
 /// An item of the list.

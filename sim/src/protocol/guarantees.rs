@@ -105,9 +105,9 @@ impl<N: Node<Service: Service>> Protocol<N> {
     /// Adds the invariant `convergence`: `state` returns equal values for all replicas at the end
     /// of a run.
     ///
-    /// It is checked if the scenario has a `[heal]`, and its clients stop (`until` in `[clients]`)
-    /// more than the heal's `within` before the end. Otherwise it is reported as not checked. Nodes
-    /// that hold no replica, and those that a permanent fault affects, are not compared.
+    /// The replicas are compared after the faults and the workload have ended, and must agree
+    /// within the recovery bound. Nodes that hold no replica, and those that a permanent fault
+    /// affects, are not compared.
     ///
     /// # Panics
     /// If the protocol already has an invariant with that name.

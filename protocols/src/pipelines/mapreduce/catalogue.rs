@@ -19,7 +19,8 @@ const OWN: [Param; 4] = [
     Param::span(
         "task-timeout",
         "300ms",
-        "how long an attempt, or the worker with a map output, can be silent before it is given up",
+        "how long the scheduler waits for a silent attempt, or for a silent worker that holds a map output, before \
+         it runs the task again",
     ),
     Param::span(
         "speculate-after",

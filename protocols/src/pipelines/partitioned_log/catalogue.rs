@@ -24,7 +24,8 @@ const OWN: [Param; 15] = [
         "min-insync-replicas",
         1..=9,
         2,
-        "minimum size of the ISR for a record to commit; a smaller `replication-factor` bounds it",
+        "minimum size of the ISR for a record to commit; if `replication-factor` is smaller, that value applies \
+         instead",
     ),
     Param::choice(
         "acks",
@@ -45,7 +46,8 @@ const OWN: [Param; 15] = [
     optional_count(
         "flush-messages",
         i64::MAX as u64,
-        "number of unsynced records at which a replica syncs before they count towards a commit (if unset, only `flush-interval` syncs)",
+        "number of unsynced records at which a replica must sync before its records count towards a commit (if \
+         unset, a replica syncs only at each `flush-interval`)",
     ),
     Param::span("flush-interval", "1s", "interval between background syncs of a broker"),
     optional_count(
@@ -94,7 +96,8 @@ const MODES: &[Mode] = &[
 pub(crate) fn descriptor() -> ProtocolType {
     let doc =
         "a partitioned log with ISR replication, idempotent producers, consumer groups and transactions (Apache Kafka)";
-    let tolerates = "any crashes, partitions and clock faults; fewer brokers that lose their disks or unsynced records than `min-insync-replicas` and `replication-factor`";
+    let tolerates = "any crashes, partitions and clock faults; the loss of disks or unsynced records on fewer \
+        brokers than both `min-insync-replicas` and `replication-factor`";
     let protocol = Protocol::<Server>::new("partitioned-log", doc, |args| {
         config(args).expect("the loader has checked the parameters")
     })

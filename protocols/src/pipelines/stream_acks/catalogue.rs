@@ -22,14 +22,15 @@ static PARAMS: &[Param] = &[
     Param::span(
         "message-timeout",
         "300ms",
-        "how long a tuple tree can take before it is replayed; the spout polls and the sinks flush five times as often",
+        "how long a tuple tree can take before it is replayed; the spout polls, and the sinks flush, five times \
+         within this time",
     ),
     Param::count("max-spout-pending", 1..=10_000, 64, "maximum number of incomplete trees per partition"),
 ];
 
 pub(crate) fn descriptor() -> ProtocolType {
     let doc = "at-least-once stream processing with tuple trees and ackers (Apache Storm)";
-    let tolerates = "any temporary crashes, partitions and clock faults; the log server must keep its disk";
+    let tolerates = "any temporary crashes, partitions and clock faults, provided that the log server keeps its disk";
     let protocol = Protocol::<Part>::new("stream-acks", doc, config)
         .built_in()
         .params(PARAMS)

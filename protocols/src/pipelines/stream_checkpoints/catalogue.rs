@@ -24,13 +24,14 @@ static PARAMS: &[Param] = &[
     Param::span(
         "heartbeat-timeout",
         "300ms",
-        "how long a task manager, or the holder of the lease, can be silent; nodes poll and retry five times as often",
+        "how long a task manager, or the holder of the lease, can be silent before it is considered failed; nodes \
+         poll and retry five times within this time",
     ),
 ];
 
 pub(crate) fn descriptor() -> ProtocolType {
     let doc = "exactly-once stream processing with aligned checkpoints and a two-phase-commit sink (Apache Flink)";
-    let tolerates = "any temporary crashes, partitions and clock faults; the log server must keep its disk";
+    let tolerates = "any temporary crashes, partitions and clock faults, provided that the log server keeps its disk";
     let protocol = Protocol::<Part>::new("stream-checkpoints", doc, config)
         .built_in()
         .params(PARAMS)

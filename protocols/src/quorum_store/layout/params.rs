@@ -41,13 +41,15 @@ pub(crate) const WEIGHTS: Param = Param::optional(
 pub(crate) const LOAD_FACTOR: Param = Param::optional(
     "load-factor",
     Shape::Decimal(1_000, 10_000),
-    "with `placement = \"bounded\"`, the most keys on a node, as a multiple of the number that its weight calls for (if unset, 1.25)",
+    "with `placement = \"bounded\"`, the maximum number of keys on a node, as a multiple of the number that the node \
+     should have according to its weight (if unset, 1.25)",
 );
 
 pub(crate) const PLACEMENT_SEED: Param = Param::optional(
     "placement-seed",
     Shape::Counts(0, 1_000_000),
-    "selects the positions of virtual nodes and keys; with a range, the seeds of a sweep take its values in turn (if unset, it is 0, and hunts vary it)",
+    "selects the positions of virtual nodes and keys on the ring. With a range, each seed of a sweep takes the next \
+     value. By default, the value is 0, and hunts vary it",
 );
 
 pub(crate) const KEY_SEED: Param = Param::optional(

@@ -103,12 +103,12 @@ pub(crate) const WITHOUT: Param = Param::new(
     "without",
     Shape::Names,
     DefaultValue::Value(Literal::Text("none")),
-    "the mechanisms that the `auto` strategy must not use: \"parameters\", \"boundaries\", \"environment\", \
-          \"modes\", \"combinations\", \"leases\", \"guarantees\", \"liveness\", \"aimed\", \"churn\", \"mute\", \
-          \"periodic\", \"bursts\", \"triggers\", \"failovers\", \"old-messages\", \"power-cuts\", \"blackouts\", \
-          \"commands\", \"disk-loss\", \"late-messages\" or \"preload\"; for programs also \"outages\", \
-          \"patterns\", \"crash-sites\" or \"branches\"; it never uses \"restarts\", \"stale-messages\", \
-          \"priorities\" or \"reelections\"",
+    "the mechanisms that the strategy `auto` must not use to generate runs. The names are \"parameters\", \
+     \"boundaries\", \"environment\", \"modes\", \"combinations\", \"leases\", \"guarantees\", \"liveness\", \
+     \"aimed\", \"churn\", \"mute\", \"periodic\", \"bursts\", \"triggers\", \"failovers\", \"old-messages\", \
+     \"power-cuts\", \"blackouts\", \"commands\", \"disk-loss\", \"late-messages\" and \"preload\". Programs also \
+     have \"outages\", \"patterns\", \"crash-sites\" and \"branches\". The names \"restarts\", \"stale-messages\", \
+     \"priorities\" and \"reelections\" are accepted, but have no effect",
 );
 
 /// Returns the names of the mechanisms.

@@ -126,8 +126,8 @@ pub(super) const CHANGE_ADDRESS: FaultType = FaultType {
 
 pub(super) const ROLLING_RESTART: FaultType = FaultType {
     name: "rolling-restart",
-    doc: "gracefully restarts programs one after the other; each gets an equal share of `for`, or 2s, and is stopped \
-          for the first half of it",
+    doc: "gracefully restarts programs one after the other; each program gets an equal share of `for`, or 2s without \
+        that key, and is stopped for the first half of its share",
     params: &[NODE],
     instantaneous: false,
     resolve: settle_node,

@@ -21,7 +21,7 @@ pub(super) const CRASH: FaultType = FaultType {
         Param {
             name: "disk",
             shape: Shape::Choice(&[
-                ("random", "one of the next three, chosen at random"),
+                ("random", "\"lose-unsynced\", \"keep-unsynced\" or \"torn\", chosen at random"),
                 ("lose-unsynced", "all unsynced writes are lost"),
                 (
                     "keep-unsynced",

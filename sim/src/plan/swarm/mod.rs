@@ -35,16 +35,16 @@ pub static SWARM: &[Param] = &[
         name: "faults",
         shape: Shape::Names,
         default: DefaultValue::Value(Literal::Text("all")),
-        doc: "the fault types from which each seed samples extra faults, within the protocol's fault model and in \
-             addition to the planned faults: \"all\", \"none\" or a list of types; only the strategy `auto` \
-             samples \"redeliver\", \"client-request\" and \"client-restart\"",
+        doc: "the fault types from which each seed samples faults: \"all\", \"none\" or a list of types. The sampled \
+            faults are added to the file's own, and stay within the protocol's fault model. Only the strategy `auto` \
+            samples \"redeliver\", \"client-request\" and \"client-restart\"",
     },
     Param {
         name: "config",
         shape: Shape::Names,
         default: DefaultValue::Value(Literal::Text("all")),
-        doc: "the protocol parameters that each seed randomizes, unless the scenario changes them from their defaults: \
-             \"all\", \"none\" or a list",
+        doc: "the protocol's parameters that each seed randomizes: \"all\", \"none\" or a list. A parameter is not \
+            randomized if the scenario changes it from its default",
     },
     Param {
         name: "network",

@@ -133,8 +133,9 @@ pub static WORKLOADS: &[WorkloadType] = &[
                 name: "renew",
                 shape: Shape::Count(1, 1_000_000),
                 default: DefaultValue::Absent,
-                doc: "the number of operations after which a client moves to new lists, which keeps lists short (if \
-                     unset, after 2000, and then after every 50 per list)",
+                doc: "the number of operations after which a client moves to new lists, which keeps lists short. By \
+                    default, a client first moves after 2000 operations, and from then on after every 50 operations \
+                    per list",
             },
         ],
         build: |args, long_runs| {
@@ -213,8 +214,9 @@ pub static WORKLOADS: &[WorkloadType] = &[
                 name: "renew",
                 shape: Shape::Count(1, 10_000),
                 default: DefaultValue::Value(Literal::Count(20)),
-                doc: "the number of operations after which a client moves to new directories; short histories are \
-                     faster to check; after 100 moves and 2000 operations, it returns to the first directories",
+                doc: "the number of operations after which a client moves to new directories, which keeps the \
+                    history of each directory fast to check. A client returns to the first directories once it has \
+                    done 100 moves and 2000 operations",
             },
         ],
         build: |args, long_runs| {

@@ -31,7 +31,7 @@ const AGREEMENT: Property = Property {
 };
 const BACKUPS: Property = Property {
     name: "backup-contents",
-    doc: "an acknowledged backup can be read, and has every element that was acknowledged before it began",
+    doc: "an acknowledged backup can be read, and contains the elements that were added before it",
 };
 
 /// One in this many additions is replaced by a backup.

@@ -13,8 +13,8 @@ use crate::programs::workload::maelstrom::operations::{Op, Ret};
 
 pub(in crate::programs::workload::maelstrom) const LOG_CONSISTENCY: Property = Property {
     name: "log-consistency",
-    doc: "each offset has one sent message, each message one offset, \
-          and a poll returns the records from its offset on, in order and without skipping any",
+    doc: "each offset holds one message that was sent, each message has only one offset, and a poll returns the \
+        records from its offset on, in order and without skipping any",
 };
 
 pub(in crate::programs::workload::maelstrom) const SEND_ORDER: Property =
