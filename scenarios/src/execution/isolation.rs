@@ -282,7 +282,8 @@ impl Probe {
             line.clear();
         }
         drop(self.reports);
-        let status = self.child.wait().ok()?;
+        // `ulimit -t` says nothing about the run, because a probe executes many.
+        let (status, false) = os::wait(&mut self.child).ok()? else { return None };
         let killed = os::fatal_signal(status) == Some(os::SIGKILL);
         let kind = kind.unwrap_or_else(|| if killed { Kind::Memory } else { Kind::Other(status.to_string()) });
         Some(Death { kind, position, exact, steps, checking, roomy, memory: memory? })

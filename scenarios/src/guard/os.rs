@@ -1,9 +1,9 @@
 //! The operating system's part of the guard. What a platform lacks is `None`, or does nothing.
 
 use std::path::Path;
-use std::process::{Command, ExitStatus};
+use std::process::{Child, Command, ExitStatus};
 use std::time::Duration;
-use std::{env, fs};
+use std::{env, fs, io};
 
 #[cfg(unix)]
 use nix::sys::resource::{RLIM_INFINITY, Resource, UsageWho, getrlimit, getrusage, rlim_t, setrlimit};
@@ -81,6 +81,35 @@ pub(crate) fn memory() -> Option<u64> {
     return u64::try_from(getrusage(UsageWho::RUSAGE_SELF).ok()?.max_rss()).ok();
     #[cfg(not(target_os = "macos"))]
     return statm(5);
+}
+
+/// Waits for a child. Returns its status, and whether `ulimit -t` has ended it.
+pub(crate) fn wait(child: &mut Child) -> io::Result<(ExitStatus, bool)> {
+    let has_reached_limit = reaches_hard_cpu_limit(child) == Some(true);
+    let status = child.wait()?;
+    let signal = fatal_signal(status);
+    Ok((status, signal == Some(SIGXCPU) || (signal == Some(SIGKILL) && has_reached_limit)))
+}
+
+/// Waits until a child has ended, and compares its CPU time with the hard limit. Linux sends
+/// `SIGKILL` at that limit, as it does when memory runs out.
+#[cfg(target_os = "linux")]
+fn reaches_hard_cpu_limit(child: &Child) -> Option<bool> {
+    use nix::errno::Errno;
+    use nix::sys::wait::{Id, WaitPidFlag, waitid};
+    use nix::time::ClockId;
+
+    let limit = Some(getrlimit(Resource::RLIMIT_CPU).ok()?.1).filter(|hard| *hard != RLIM_INFINITY)?;
+    let pid = child.id().cast_signed();
+    while waitid(Id::Pid(Pid::from_raw(pid)), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
+    // This is the id of the clock that the kernel compares with the limit, `CPUCLOCK_PROF`.
+    let used = ClockId::from_raw(!pid << 3).now().ok()?;
+    Some(rlim_t::try_from(used.tv_sec()).ok()? >= limit)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn reaches_hard_cpu_limit(_: &Child) -> Option<bool> {
+    None
 }
 
 #[cfg(unix)]
@@ -188,6 +217,9 @@ pub(crate) use platform::*;
 
 /// The signal with which the kernel ends a process when the machine is out of memory.
 pub(crate) const SIGKILL: i32 = 9;
+
+/// The signal at the soft limit of `ulimit -t`.
+const SIGXCPU: i32 = 24;
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {

@@ -29,6 +29,8 @@ pub(crate) enum Cause {
     Memory,
     /// An allocation failed or a stack overflowed.
     Abort,
+    /// It reached the limit of `ulimit -t`.
+    CpuTime,
     /// Another fatal signal.
     Crash,
 }

@@ -58,7 +58,11 @@ pub(crate) fn supervise(restarts: Restarts, quiet: bool) -> Option<ExitCode> {
     let mut worker = Worker { journal: directory.clone(), after: None, spent: Duration::ZERO, interrupted: false };
     let (status, cause) = loop {
         let known = journal::size(&directory);
-        let Some(status) = run(&worker) else { break (None, Some(worker.after?)) };
+        let Some((status, is_out_of_time)) = run(&worker) else { break (None, Some(worker.after?)) };
+        if is_out_of_time {
+            // A restart would evade the limit, which applies to each process.
+            break (Some(status), Some(Cause::CpuTime));
+        }
         let Some(cause) = cause_of(status) else { break (Some(status), None) };
         let may_restart = match restarts {
             Restarts::Never => false,
@@ -100,8 +104,8 @@ fn become_worker(worker: &Worker) {
     watchdog::start(policy, alarm);
 }
 
-/// Runs a worker to its end. Returns `None` if it cannot be started.
-fn run(worker: &Worker) -> Option<ExitStatus> {
+/// Runs a worker to its end. See [`os::wait`]. Returns `None` if it cannot be started.
+fn run(worker: &Worker) -> Option<(ExitStatus, bool)> {
     let mut child = state::command_for(&Role::Worker(worker.clone()))?.spawn().ok()?;
     WORKER.store(child.id(), Ordering::Relaxed);
     // Handlers come after the start, so that the worker inherits ignored signals, as from `nohup`.
@@ -110,7 +114,7 @@ fn run(worker: &Worker) -> Option<ExitStatus> {
     {
         tell(&format!("warning: an interrupt may discard completed results: {error}\n"));
     }
-    let status = child.wait().ok();
+    let status = os::wait(&mut child).ok();
     WORKER.store(0, Ordering::Relaxed);
     status
 }
@@ -152,6 +156,7 @@ fn describe(cause: Cause) -> &'static str {
         Cause::Stall => "a run stopped making progress",
         Cause::Memory => "the command ran out of memory",
         Cause::Abort => "the command ran out of memory or stack",
+        Cause::CpuTime => "the command reached the limit on CPU time",
         Cause::Crash => "the command crashed",
     }
 }
@@ -160,6 +165,9 @@ fn give_up(cause: Cause) -> ExitCode {
     let (title, help, exit) = match cause {
         Cause::Crash => ("error", "run it under a debugger", Exit::Internal),
         Cause::Stall => ("inconclusive", "look for a loop in code that only traces call", Exit::Inconclusive),
+        Cause::CpuTime => {
+            ("inconclusive", "raise `ulimit -t`, or use fewer seeds or a shorter run", Exit::Inconclusive)
+        }
         Cause::Memory | Cause::Abort => {
             ("inconclusive", "allow more memory, or use a smaller input or a shorter run", Exit::Inconclusive)
         }

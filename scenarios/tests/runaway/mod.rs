@@ -31,6 +31,8 @@ pub(crate) const TESTS: &[(&str, fn())] = &[
     ("exhausted_memory_is_inconclusive", exhausted_memory_is_inconclusive),
     #[cfg(target_os = "linux")]
     ("the_shipped_program_survives_a_ulimit", the_shipped_program_survives_a_ulimit),
+    #[cfg(target_os = "linux")]
+    ("a_limit_on_cpu_time_is_no_lack_of_memory", a_limit_on_cpu_time_is_no_lack_of_memory),
 ];
 
 /// Returns a command that runs `program` in `folder`, under `ulimit -v` if `mib` is given.
@@ -238,6 +240,20 @@ fn a_huge_scenario_is_refused() {
     fs::File::create(folder.join("huge.toml")).and_then(|file| file.set_len(1 << 30)).expect("a sparse file");
     assert_has(&finish(&mut shipped(&folder, None, "run huge.toml"), 2).stderr, &["limited to 16 MiB"]);
     fs::remove_file(folder.join("huge.toml")).expect("a file");
+}
+
+#[cfg(target_os = "linux")]
+fn a_limit_on_cpu_time_is_no_lack_of_memory() {
+    let folder = common::folder("runaway-cpu-time");
+    common::file(&folder, "s.toml", "protocol = 'raft'\nnodes = 3\nduration = '10s'\n");
+    for limit in ["-t 1", "-S -t 1"] {
+        let mut command = limited(Path::new("sh"), &folder, None);
+        command
+            .args(["-c", &format!("ulimit -c 0; ulimit {limit}; exec \"$0\" run s.toml --seeds 0..10000000 --jobs 1")]);
+        let output = finish(command.arg(common::command(&[]).get_program()), 3);
+        assert_has(&output.stderr, &["inconclusive: the command reached the limit on CPU time", "`ulimit -t`"]);
+        assert!(!output.stderr.contains("memory"), "{}", output.stderr);
+    }
 }
 
 #[cfg(target_os = "linux")]
