@@ -7,6 +7,7 @@ mod common;
 use std::collections::HashSet;
 use std::path::Path;
 use std::process::{Command, ExitCode};
+use std::sync::LazyLock;
 use std::{env, thread};
 
 use libtest_mimic::{Arguments, Trial};
@@ -28,6 +29,9 @@ struct Gambler {
     registers: Objects<Register>,
     panics: bool,
 }
+
+/// A constant table, as many crates have. Only the first run of a process builds it.
+static PAUSES: LazyLock<HashSet<u64>> = LazyLock::new(|| HashSet::from_iter(1..50));
 
 fn first_of_a_set() -> u64 {
     HashSet::<u64>::from_iter(1..1_000).into_iter().next().expect("an element")
@@ -55,7 +59,9 @@ impl Node for Gambler {
     }
 
     fn on_timer(&mut self, (): (), ctx: &mut Ctx<'_, Self>) {
-        let (drawn, first) = (rand::random_range(1..50), first_of_a_set());
+        let drawn = rand::random_range(1..50);
+        assert!(PAUSES.contains(&drawn));
+        let first = first_of_a_set();
         log::info!("drew {drawn} and {first}");
         assert!(!self.panics || drawn < 45, "unlucky with {first}");
         ctx.write(first);

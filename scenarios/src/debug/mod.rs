@@ -7,7 +7,7 @@ pub(crate) mod inspection;
 pub(crate) mod logs;
 pub(crate) mod panics;
 mod records;
-mod seeded_thread;
+pub(crate) mod seeded_thread;
 pub(crate) mod step;
 mod subscriber;
 

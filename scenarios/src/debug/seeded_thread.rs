@@ -1,13 +1,14 @@
 //! Moves each run to a thread with seeded entropy, together with its debugging aids.
 
 use std::panic::{self, AssertUnwindSafe};
-use std::sync::mpsc;
+use std::sync::{Mutex, PoisonError, mpsc};
 
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::trace::TextSink;
 
 use super::{breakpoint, inspection, logs, panics};
 use crate::guard;
+use crate::output::streams::Muted;
 
 /// The number of trace lines by which a run may be ahead of their reader.
 const BUFFERED_LINES: usize = 256;
@@ -25,6 +26,25 @@ impl Aids {
         logs::WANTED.set(self.1);
         breakpoint::EVENT.set(self.2);
         inspection::WANTED.set(self.3);
+    }
+}
+
+/// Calls `run` and discards its result, if it is the first run of its protocol with seeded entropy.
+/// A static table that a run initializes takes keys from its thread, which changes the order of all
+/// later hash tables of that run.
+pub(crate) fn rehearse(protocol: &'static str, run: impl FnOnce()) {
+    static REHEARSED: Mutex<Vec<&str>> = Mutex::new(Vec::new());
+    if !shaketable_entropy::is_interposed() {
+        return;
+    }
+    // Other threads wait, or their runs could initialize the statics.
+    let mut rehearsed = REHEARSED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !rehearsed.contains(&protocol) {
+        rehearsed.push(protocol);
+        let (aids, _muted) = (Aids::take(), Muted::if_shown_once());
+        // The real run repeats any panic.
+        let _ = panics::catch(run);
+        aids.install();
     }
 }
 

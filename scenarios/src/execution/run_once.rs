@@ -19,6 +19,7 @@ use super::runner::{Runner, unlimited};
 use crate::debug::backtrace;
 use crate::debug::logs::with_logs;
 use crate::debug::panics::{self, PANIC, Panic};
+use crate::debug::seeded_thread::rehearse;
 use crate::output::streams::Muted;
 use crate::runtime::RunCost;
 use crate::runtime::executions::Purpose;
@@ -82,9 +83,12 @@ impl<'a> Subject<'a> {
         if let Err(verdict) = guard.prepare() {
             return bare_run(seed, verdict);
         }
+        let execute = |trace| scenario.runtime.execute(scenario.protocol, &setting, guard.watch(), trace);
+        if !scenario.protocol.hosted {
+            rehearse(scenario.protocol.name, || drop(execute(None)));
+        }
         let _muted = Muted::if_repeated();
-        panics::catch(|| scenario.runtime.execute(scenario.protocol, &setting, guard.watch(), trace))
-            .unwrap_or_else(|panic| panicked_run(seed, &panic))
+        panics::catch(|| execute(trace)).unwrap_or_else(|panic| panicked_run(seed, &panic))
     }
 
     /// Forks such a scenario of Rust nodes after this many events.

@@ -89,7 +89,12 @@ impl Muted {
     /// Call this before each run. Returns `None` if its output is wanted.
     pub(crate) fn if_repeated() -> Option<Muted> {
         let repeated = REPEATS_ONE_RUN.load(Ordering::Relaxed) && HAS_RUN.swap(true, Ordering::Relaxed);
-        let original = ORIGINAL.get().filter(|_| repeated)?;
+        repeated.then(Muted::if_shown_once)?
+    }
+
+    /// Mutes a run unless the command shows the output of all its runs.
+    pub(crate) fn if_shown_once() -> Option<Muted> {
+        let original = ORIGINAL.get().filter(|_| REPEATS_ONE_RUN.load(Ordering::Relaxed))?;
         let null = File::options().write(true).open("/dev/null").ok()?;
         redirect(&null, &null);
         Some(Muted(original))

@@ -30,8 +30,9 @@ pub mod interposed;
 ///
 /// It defines the C functions `getrandom` and `syscall` in your executable, and works on Linux with
 /// a dynamically linked glibc. Elsewhere it has no effect, and runs that differ are reported as
-/// usual. Each run then has a thread of its own. It does not control hashers with a seed for the
-/// whole process, such as those of `ahash` and `foldhash`.
+/// usual. Each run then has a thread of its own, and the first is rehearsed, so that it initializes
+/// no static table. It does not control `fastrand`, or hashers with a seed for the whole process,
+/// such as those of `ahash` and `foldhash`.
 #[macro_export]
 macro_rules! seed_entropy {
     () => {
