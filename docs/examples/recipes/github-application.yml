@@ -25,7 +25,10 @@ jobs:
           docker compose pull --ignore-buildable
           docker compose build
           mkdir -p images
-          docker compose config --images | xargs docker save -o images/all.tar
+          # Docker may save an image that is pinned by digest without its name, so the file has to carry the name.
+          for image in $(docker compose config --images); do
+            docker save -o "images/$(echo "$image" | tr '/:@' ___).tar" "$image"
+          done
       - name: Test
         run: |
           if [ -z "$SUITE$SCENARIO" ]; then echo "set SUITE or SCENARIO" >&2; exit 2; fi

@@ -7,6 +7,8 @@
 #
 #     [runners.docker]
 #     security_opt = ["apparmor=unconfined", '''seccomp=PROFILE''']
+#
+# The job `images` uses Docker-in-Docker, so it needs a runner with `privileged = true`, such as those of GitLab.com.
 variables:
   SCENARIO: "" # A scenario or a Compose file, such as `app.toml`.
   SUITE: "" # An existing test suite, such as `pytest tests/integration`. Install its dependencies first.
