@@ -19,7 +19,7 @@ use super::{Inspect, report};
 use crate::execution::run_once::Subject;
 use crate::output::terminal::{tell, unless_closed};
 use crate::programs::StartDate;
-use crate::programs::observer::{self, Event, observe};
+use crate::programs::observer::{self, Event, Stops, observe};
 use crate::scenario::Scenario;
 
 const ENDED_EARLY: &str = "the run ended earlier when it was repeated";
@@ -79,7 +79,8 @@ fn locate(args: &Inspect, subject: Subject<'_>, seed: Seed) -> Result<(Moment, u
         }
         (last, end) = (id, time);
     };
-    let Run { digest, verdict, .. } = observe(Observe::default(), &mut watch, |sink| subject.run(seed, Some(sink)));
+    let Run { digest, verdict, .. } =
+        observe(Observe::default(), Stops::Never, &mut watch, |sink| subject.run(seed, Some(sink)));
     if let Verdict::Inconclusive(Indecision { why, .. }) = verdict {
         tell(&format!("warning: the run is inconclusive: {why}\n"));
     }
@@ -176,7 +177,7 @@ fn repeat(
     }
     let wanted = Observe { calls: args.syscalls.is_some(), held_crash, ..Observe::default() };
     let subject = Subject { scenario: &scenario, side: Side::Own };
-    let digest = observe(wanted, &mut watch, |sink| subject.run(seed, Some(sink))).digest;
+    let digest = observe(wanted, Stops::At(moment.event), &mut watch, |sink| subject.run(seed, Some(sink))).digest;
 
     let result = if held_crash.is_some() { debugged.take() } else { result };
     result.ok_or(ENDED_EARLY)??;

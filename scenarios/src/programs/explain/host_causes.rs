@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use shaketable_guest::{Access, AccessKind, Observe, Output};
 
-use crate::programs::machine::observer::{Event, observe};
+use crate::programs::machine::observer::{Event, Stops, observe};
 use crate::programs::spec::text::printable;
 use crate::runtime::Rerun;
 
@@ -42,7 +42,7 @@ pub(in crate::programs) fn find(rerun: Rerun<'_>) -> Vec<String> {
             }
         }
     };
-    observe(Observe { files: true, ..Observe::default() }, &mut watch, rerun);
+    observe(Observe { files: true, ..Observe::default() }, Stops::Always, &mut watch, rerun);
     let changed: Vec<_> = has_changed.iter().filter(|(_, changed)| **changed).map(|(path, _)| path).collect();
     if changed.is_empty() {
         return vec![

@@ -7,7 +7,7 @@ use shaketable_guest::{AccessKind, Observe};
 use super::aims::AimFinder;
 use crate::input::project::is_inert;
 use crate::programs::machine::inputs::{Input, MISSING, copied_code, hashes, images};
-use crate::programs::machine::observer::{Event, observe};
+use crate::programs::machine::observer::{Event, Stops, observe};
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
 use crate::runtime::Rerun;
@@ -35,7 +35,7 @@ pub(in crate::programs) fn find(program: &Program, rerun: Rerun<'_>) -> Provenan
         }
         aims.observe(&event);
     };
-    observe(Observe { files: true, ..Observe::default() }, &mut watch, rerun);
+    observe(Observe { files: true, ..Observe::default() }, Stops::Never, &mut watch, rerun);
 
     let mut listed = [images(program), copied_code(program)].concat();
     let mut others = String::new();

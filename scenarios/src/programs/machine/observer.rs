@@ -8,7 +8,7 @@ use std::rc::{Rc, Weak};
 
 use serde_json::Value;
 use shaketable_guest::{CrashId, Observe, Output, Process};
-use shaketable_sim::trace::Sink;
+use shaketable_sim::trace::{Sink, json};
 
 use super::branch::Branch;
 use super::history::RecordedHistory;
@@ -45,9 +45,31 @@ pub(super) fn take_branch_handler() -> Option<BranchHandler> {
     BRANCH_HANDLER.take()
 }
 
+/// The events at which a run waits for its observer. Only these give access to the machines, and
+/// the observer gets the others later.
+#[derive(Clone, Copy, Default)]
+pub(crate) enum Stops {
+    #[default]
+    Never,
+    /// The first event from this number on.
+    At(u64),
+    Always,
+}
+
+/// What the machines have produced and read in one event.
+#[derive(Default)]
+pub(in crate::programs) struct Seen {
+    outputs: Vec<(String, Output)>,
+    inputs: Vec<(String, Input)>,
+    hosts: BTreeMap<String, Weak<Host>>,
+}
+
 #[derive(Default)]
 struct State {
     wanted: Observe,
+    stops: Stops,
+    /// That of the line which the observer gets next.
+    presented: Seen,
     hosts: BTreeMap<String, Weak<Host>>,
     /// The outputs of the present event.
     outputs: Vec<(String, Output)>,
@@ -96,24 +118,55 @@ impl Event {
 }
 
 /// Calls `run` with a sink for its trace, and `watch` after each event.
-pub(crate) fn observe<R>(wanted: Observe, watch: &mut dyn FnMut(Event), run: impl FnOnce(Sink<'_>) -> R) -> R {
-    OBSERVER.set(Some(State { wanted, ..State::default() }));
+pub(crate) fn observe<R>(
+    wanted: Observe,
+    stops: Stops,
+    watch: &mut dyn FnMut(Event),
+    run: impl FnOnce(Sink<'_>) -> R,
+) -> R {
+    OBSERVER.set(Some(State { wanted, stops, ..State::default() }));
     let result = run(&mut |line| {
-        let taken = OBSERVER.with_borrow_mut(|state| {
-            let state = state.as_mut()?;
-            state.is_collecting = true;
-            Some((mem::take(&mut state.outputs), mem::take(&mut state.inputs), state.hosts.clone()))
-        });
-        let (outputs, inputs, hosts) = taken.unwrap_or_default();
+        let Seen { outputs, inputs, hosts } = with_state(|state| mem::take(&mut state.presented));
         watch(Event { line, outputs, inputs, hosts });
     });
     OBSERVER.set(None);
     result
 }
 
+fn with_state<R: Default>(action: impl FnOnce(&mut State) -> R) -> R {
+    OBSERVER.with_borrow_mut(|state| state.as_mut().map(action)).unwrap_or_default()
+}
+
+/// Returns what belongs to the event whose line has just been written.
+pub(in crate::programs) fn end_event() -> Seen {
+    with_state(|state| {
+        state.is_collecting = true;
+        let hosts = if matches!(state.stops, Stops::Never) { BTreeMap::new() } else { state.hosts.clone() };
+        Seen { outputs: mem::take(&mut state.outputs), inputs: mem::take(&mut state.inputs), hosts }
+    })
+}
+
+/// Returns whether the observer must get this line before the run continues.
+pub(in crate::programs) fn stops_at(line: &str) -> bool {
+    let id = || json::Object::split(line)?.number("id");
+    with_state(|state| match state.stops {
+        Stops::At(event) if id() >= Some(event) => {
+            state.stops = Stops::Never;
+            true
+        }
+        Stops::Never | Stops::At(_) => false,
+        Stops::Always => true,
+    })
+}
+
+/// Announces the event whose line the observer gets next.
+pub(in crate::programs) fn present(seen: Seen) {
+    with_state(|state| state.presented = seen);
+}
+
 /// Calls `run`, whose machines produce these optional outputs.
 pub(in crate::programs) fn with_outputs<R>(wanted: Observe, run: impl FnOnce() -> R) -> R {
-    observe(wanted, &mut drop, |_| run())
+    observe(wanted, Stops::Never, &mut drop, |_| run())
 }
 
 /// Runs a start-up. Its outputs belong to the first event, and replace those of an earlier attempt.
@@ -148,7 +201,7 @@ pub(in crate::programs) fn note_history(history: &Rc<RefCell<RecordedHistory>>) 
 
 /// Repeats a run, and returns the history that its commands record.
 pub(in crate::programs) fn history(rerun: impl FnOnce(Sink<'_>)) -> Option<RecordedHistory> {
-    observe(Observe::default(), &mut drop, |sink| {
+    observe(Observe::default(), Stops::Never, &mut drop, |sink| {
         rerun(sink);
         OBSERVER.with_borrow(|state| Some(state.as_ref()?.history.as_ref()?.take()))
     })

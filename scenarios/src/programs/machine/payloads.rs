@@ -5,20 +5,18 @@
 //! the present event, and adds them to its line afterwards. It also adds the packets that a fault
 //! discards before the simulator sees them.
 
-use std::borrow::Cow;
 use std::cell::RefCell;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 use shaketable_guest::Packet;
 use shaketable_reports::traffic::{dotted, omit_payload, write_payload};
-use shaketable_sim::trace::json;
 
 use crate::programs::spec::redaction::Redaction;
 
 /// The packets since the last line of the trace.
 #[derive(Default)]
-struct Capture {
+pub(in crate::programs) struct Capture {
     /// The header and the payload of each packet with data, without repetitions.
     written: Vec<(String, Vec<u8>)>,
     /// The receiver and the port's name of each discarded packet.
@@ -42,7 +40,7 @@ pub(crate) fn are_omitted() -> bool {
     ARE_OMITTED.load(Ordering::Relaxed)
 }
 
-/// Calls `run`, which traces a run and passes each line through [`complete`].
+/// Calls `run`, which traces a run and calls [`take`] after each line.
 pub(in crate::programs) fn capture<T>(run: impl FnOnce() -> T) -> T {
     struct Restore(Option<Capture>);
     impl Drop for Restore {
@@ -71,46 +69,53 @@ pub(super) fn note_discarded(to: impl FnOnce() -> String, kind: &'static str, pa
     with_capture(|capture| capture.discarded.push((to(), kind, packet.clone())));
 }
 
-/// Completes the packets of a line, and masks the scenario's secrets or omits the payloads.
-pub(in crate::programs) fn complete<'a>(line: &'a str, redaction: &Redaction) -> Cow<'a, str> {
-    let Capture { mut written, discarded } =
-        CAPTURE.with_borrow_mut(|it| it.as_mut().map(std::mem::take)).unwrap_or_default();
-    if written.is_empty() && discarded.is_empty() && !(are_omitted() && line.contains("\"packet\":")) {
-        return line.into();
+/// Returns the packets of the line that has just ended.
+pub(in crate::programs) fn take() -> Capture {
+    CAPTURE.with_borrow_mut(|it| it.as_mut().map(std::mem::take)).unwrap_or_default()
+}
+
+impl Capture {
+    /// Returns whether [`complete`](Self::complete) may change their line.
+    pub(in crate::programs) fn changes(&self, line: &str) -> bool {
+        !self.written.is_empty() || !self.discarded.is_empty() || (are_omitted() && line.contains("\"packet\":"))
     }
-    let write = |body: &mut Value, mut payload: Vec<u8>| {
-        redaction.mask_payload(&mut payload);
-        write_payload(body, &payload);
-    };
-    let mut restore = |message: &mut Value| {
-        let Some(body) = message.get_mut("body") else { return };
-        let is_same =
-            |(header, payload): &(String, Vec<u8>)| body["packet"] == **header && body["data"] == dotted(payload);
-        // Datagrams that differ only in their dots, such as two DNS queries, are in order.
-        if let Some(index) = written.iter().position(is_same) {
-            let found = written.remove(index);
-            write(body, found.1.clone());
-            written.push(found);
+
+    /// Completes the packets of their line, and masks the scenario's secrets or omits the payloads.
+    pub(in crate::programs) fn complete(self, event: &mut Value, redaction: &Redaction) {
+        let Capture { mut written, discarded } = self;
+        let write = |body: &mut Value, mut payload: Vec<u8>| {
+            redaction.mask_payload(&mut payload);
+            write_payload(body, &payload);
+        };
+        let mut restore = |message: &mut Value| {
+            let Some(body) = message.get_mut("body") else { return };
+            let is_same =
+                |(header, payload): &(String, Vec<u8>)| body["packet"] == **header && body["data"] == dotted(payload);
+            // Datagrams that differ only in their dots, such as two DNS queries, are in order.
+            if let Some(index) = written.iter().position(is_same) {
+                let found = written.remove(index);
+                write(body, found.1.clone());
+                written.push(found);
+            }
+        };
+        restore(event);
+        let mut effects =
+            event.get_mut("effects").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default();
+        effects.iter_mut().for_each(restore);
+        for (to, kind, packet) in discarded {
+            let mut send = json!({ "send": to, "msg": kind, "body": { "packet": packet.to_string() } });
+            if packet.is_acknowledgment() {
+                send["routine"] = true.into();
+            }
+            write(&mut send["body"], packet.payload().to_vec());
+            effects.extend([send, "…lost".into()]);
         }
-    };
-    let mut event = json::parse(line);
-    restore(&mut event);
-    let mut effects = event.get_mut("effects").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default();
-    effects.iter_mut().for_each(restore);
-    for (to, kind, packet) in discarded {
-        let mut send = json!({ "send": to, "msg": kind, "body": { "packet": packet.to_string() } });
-        if packet.is_acknowledgment() {
-            send["routine"] = true.into();
+        if are_omitted() {
+            let messages = effects.iter_mut().chain([&mut *event]);
+            messages.filter_map(|message| message.get_mut("body")).for_each(omit_payload);
         }
-        write(&mut send["body"], packet.payload().to_vec());
-        effects.extend([send, "…lost".into()]);
+        if !effects.is_empty() {
+            event["effects"] = effects.into();
+        }
     }
-    if are_omitted() {
-        let messages = effects.iter_mut().chain([&mut event]);
-        messages.filter_map(|message| message.get_mut("body")).for_each(omit_payload);
-    }
-    if !effects.is_empty() {
-        event["effects"] = effects.into();
-    }
-    event.to_string().into()
 }

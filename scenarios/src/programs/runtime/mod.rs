@@ -2,6 +2,7 @@
 
 mod cache_key;
 mod recordings;
+mod trace;
 mod value_sizes;
 
 use std::path::Path;
@@ -26,11 +27,11 @@ use shaketable_sim::world::Watch;
 use shaketable_verdicts::suite::Test;
 
 use self::value_sizes::ValueSizes;
-use super::explain::{cause, controls, evidence, provenance, remarks, requests, trace_names, versions};
+use super::explain::{cause, controls, evidence, provenance, remarks, requests, versions};
 use super::keys::SYNC_STARTUP;
 use super::machine::directions::{Directions, Probe};
 use super::machine::inputs::{self, Tracker};
-use super::machine::{observer, payloads, refusals, snapshots};
+use super::machine::{observer, refusals, snapshots};
 use super::spec::program::Program;
 use super::spec::redaction::Redaction;
 use super::spec::test_commands::selection;
@@ -158,15 +159,9 @@ impl Runtime for Supervised {
         let setting = &Setting { plan, ..*setting };
         let usage = snapshots::Usage::begin();
         let run = || match trace {
-            Some(sink) => {
-                let mut named = |line: &str| {
-                    let line = &*payloads::complete(line, self.redaction());
-                    let line = self.redaction().mask_event(line);
-                    sink(&trace_names::apply(protocol.node_names, &line));
-                };
-                let mut sink = |line: &str| shaketable_guest::unrestricted(&mut || named(line));
-                payloads::capture(|| protocol.execute(setting, watch, Some(&mut sink)))
-            }
+            Some(sink) => trace::relay(protocol.node_names, self.redaction(), sink, |sink| {
+                protocol.execute(setting, watch, Some(sink))
+            }),
             None => protocol.execute(setting, watch, None),
         };
         refusals::reset();

@@ -6,7 +6,6 @@
 mod escapes;
 mod patterns;
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -15,7 +14,6 @@ use shaketable_containers::compose::MIN_SECRET_BYTES;
 use shaketable_sim::check::{Indecision, Verdict};
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::{Coverage, Run, Symptom};
-use shaketable_sim::trace::json;
 
 use crate::runtime::cause::Cause;
 use patterns::Pattern;
@@ -46,7 +44,10 @@ impl Redaction {
         let place = |(start, byte): (usize, &u8)| {
             Some(start..self.0.get(byte)?.iter().filter_map(|pattern| pattern.end(text, start, is_cut)).max()?)
         };
-        text.iter().enumerate().filter_map(place).collect()
+        // A table is much faster than the map, and few bytes begin a secret.
+        let mut is_first = [false; 256];
+        self.0.keys().for_each(|byte| is_first[usize::from(*byte)] = true);
+        text.iter().enumerate().filter(|(_, byte)| is_first[usize::from(**byte)]).filter_map(place).collect()
     }
 
     /// Returns the places that `find` reports at any level of escapes, in order and without
@@ -112,19 +113,25 @@ impl Redaction {
         }
     }
 
+    pub(in crate::programs) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Masks a line of a trace.
-    pub(in crate::programs) fn mask_event<'a>(&self, line: &'a str) -> Cow<'a, str> {
+    pub(in crate::programs) fn mask_event(&self, event: &mut Value) {
         if self.0.is_empty() {
-            return line.into();
+            return;
         }
         let mask = |value: &mut Value| match value {
             Value::String(note) => self.mask(note),
-            _ => FIELDS.iter().for_each(|name| value.get_mut(name).into_iter().for_each(|field| self.mask_json(field))),
+            Value::Object(fields) => {
+                let outputs = fields.iter_mut().filter(|(key, _)| FIELDS.contains(&key.as_str()));
+                outputs.for_each(|(_, field)| self.mask_json(field));
+            }
+            _ => {}
         };
-        let mut event = json::parse(line);
         event.get_mut("effects").and_then(Value::as_array_mut).into_iter().flatten().for_each(mask);
-        mask(&mut event);
-        event.to_string().into()
+        mask(event);
     }
 
     /// Masks the texts of a run's result.

@@ -1,0 +1,67 @@
+//! Turns the simulator's trace of programs into the one that users see.
+//!
+//! Each line gets its exact payloads and the names of the services, and loses its secrets. Its
+//! reader may use the clock, but allowing that costs about as much as an event. The lines are
+//! therefore passed on in batches.
+
+use std::borrow::Cow;
+
+use shaketable_sim::node::hosted::NodeNames;
+use shaketable_sim::trace::{TextSink, json};
+
+use crate::programs::explain::trace_names;
+use crate::programs::machine::{observer, payloads};
+use crate::programs::spec::redaction::Redaction;
+
+/// The length of the lines that make a batch.
+const BATCH_BYTES: usize = 32 << 10;
+
+struct Pending {
+    line: String,
+    packets: payloads::Capture,
+    seen: observer::Seen,
+}
+
+/// Calls `run` with a sink whose lines reach `sink` by the time that this returns.
+pub(super) fn relay<T>(
+    names: NodeNames,
+    redaction: &Redaction,
+    sink: TextSink<'_>,
+    run: impl FnOnce(TextSink<'_>) -> T,
+) -> T {
+    let mut pass_on = |batch: &mut Vec<Pending>| {
+        shaketable_guest::unrestricted(&mut || {
+            for Pending { line, packets, seen } in batch.drain(..) {
+                observer::present(seen);
+                sink(&shown(&line, packets, names, redaction));
+            }
+        });
+    };
+    let (mut batch, mut bytes) = (Vec::new(), 0);
+    let result = payloads::capture(|| {
+        run(&mut |line| {
+            batch.push(Pending { line: line.to_owned(), packets: payloads::take(), seen: observer::end_event() });
+            bytes += line.len();
+            if observer::stops_at(line) || bytes >= BATCH_BYTES {
+                pass_on(&mut batch);
+                bytes = 0;
+            }
+        })
+    });
+    pass_on(&mut batch);
+    result
+}
+
+fn shown<'a>(line: &'a str, packets: payloads::Capture, names: NodeNames, redaction: &Redaction) -> Cow<'a, str> {
+    let has_packets = packets.changes(line);
+    if !has_packets && names.0.is_empty() && redaction.is_empty() {
+        return line.into();
+    }
+    let mut event = json::parse(line);
+    if has_packets {
+        packets.complete(&mut event, redaction);
+    }
+    redaction.mask_event(&mut event);
+    trace_names::apply(names, &mut event);
+    serde_json::to_string(&event).expect("a value can be written").into()
+}
