@@ -5,6 +5,7 @@ pub(crate) mod causes;
 mod coverage;
 pub(crate) mod hunt;
 mod notice;
+pub(crate) mod numbered_members;
 pub(crate) mod program_cases;
 pub(crate) mod program_identity;
 pub(crate) mod shard;

@@ -2,7 +2,7 @@
 
 use shaketable_sim::param::{Args, Value};
 
-use crate::programs::keys::{START_DATE, WAIT_FOR_WORKLOAD};
+use crate::programs::keys::{CONTAINER, START_DATE, WAIT_FOR_WORKLOAD};
 
 /// Returns the keys of `[program]` by which hunt states and shards identify a scenario. They must
 /// not change with a rebuild of the programs, or with a new default.
@@ -23,7 +23,7 @@ pub(crate) fn identifying_keys(config: &Args) -> Args {
 /// identity of the tested system covers them.
 fn identifying_groups(groups: &Value) -> Value {
     const OMITTED: &[&str] =
-        &["container-name", "networks", "publish", "restart-after-outage", "process", "ipam", "hostname"];
+        &["container-name", "networks", "publish", "restart-after-outage", "process", "ipam", "hostname", CONTAINER];
     let Value::Table(groups) = groups else { return groups.clone() };
     let mut kept = Args::default();
     for (name, _) in groups.iter() {

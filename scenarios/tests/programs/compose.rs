@@ -1,5 +1,7 @@
 //! Compose files, alone and in scenarios.
 
+mod clusters;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -26,7 +26,7 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
     let found = &program.discovery;
     let name = |node: NodeId| program.name(node.index(), plan.nodes);
     let software = |node: NodeId| &program.group_of(node.index(), plan.nodes).software;
-    let services = || NodeId::all(plan.nodes).filter(|node| software(*node).service.rules.is_service);
+    let services = || NodeId::all(plan.nodes).filter(|node| software(*node).service.is_container);
     let servers =
         || services().filter(|node| !found.jobs.contains(node) && !software(*node).service.rules.is_setup_job);
     let has_workload = program.client.is_some() || program.tests.is_some() || !coverage.properties().is_empty();
@@ -71,6 +71,7 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
     let is_checked = |node: &NodeId| {
         (software(*node).service.health_check.is_some() && !is_unhealthy(node))
             || software(*node).has_pattern(READY.name)
+            || (program.is_consensus_member(*node, plan.nodes) && program.checks_consensus())
             || !found.probes_of(*node).is_empty()
             || found.polls.iter().any(|(client, server)| client == node || server == node)
     };

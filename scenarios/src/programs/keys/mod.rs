@@ -269,6 +269,9 @@ pub(crate) static TEST: &[Param] = &[
 /// A key of `[program.test]`, which the expansion of a Compose file consumes.
 pub(crate) const REPLACE_SERVICE: &str = "replace-service";
 
+/// The key of a group that gives it the names and the life cycle of a service, whatever its role.
+pub(crate) const CONTAINER: &str = "container";
+
 /// The key of a group that holds the secrets and configs of a Compose service.
 pub(crate) const MOUNTED_FILES: &str = "mounted-files";
 
@@ -321,6 +324,11 @@ pub(crate) static GROUP: &[Param] = &[
         ],
         "replica",
         "the group's role, as assumed by fault limits and liveness checks",
+    ),
+    optional(
+        CONTAINER,
+        Shape::Flag,
+        "the nodes have the group's name, and start and connect like services; the default for a Compose service in any role",
     ),
     COMMAND,
     SETUP,

@@ -10,7 +10,8 @@ pub(crate) const OPERATIONS: &str = "operations";
 /// The keys of a step whose value is a condition.
 pub(crate) const CONDITIONS: [&str; 5] = ["ok", "until", "rejected", "absent", "declined"];
 
-const NODE: Param = optional("node", Shape::Text, "the node or group that gets the request; by default any replica");
+const NODE: Param =
+    optional("node", Shape::Names, "the nodes or groups that get the requests; by default all replicas");
 const PORT: Param =
     optional("port", Shape::Count(1, u16::MAX as u64), "the TCP port; by default the only one in [program.ports]");
 const TLS: Param = optional("tls", Shape::Flag, "use TLS, and accept any certificate");

@@ -50,7 +50,7 @@ impl Reader {
         let replicas = Vec::from_iter(replicas.map(|group| group.software.clone()));
         let Some(software) = replicas.first().filter(|_| self.program.maelstrom.is_none()) else {
             let error = table.error("membership changes need replicas that use the network");
-            self.errors.push(error.help("for the services of a Compose file, use the fault `exec`"));
+            self.errors.push(error.help("give the members of a Compose cluster `role = \"replica\"`"));
             return None;
         };
         if let Some(place) = table.get("join").filter(|_| !replicas.iter().all(|it| it.has_pattern(READY.name))) {

@@ -12,6 +12,7 @@ use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::{Reader, setting, text};
 use crate::output::terminal::tell;
+use crate::programs::keys::CONTAINER;
 use crate::programs::spec::container::Container;
 use crate::programs::spec::text::printable;
 
@@ -134,8 +135,11 @@ impl Reader {
     /// Other programs get the library only on request, because adding a file to the host's
     /// `/usr/lib` takes a mount for each of its entries.
     fn has_voidstar(&self, common: &Raw, groups: &[Tables<'_>]) -> bool {
-        let is_container =
-            |tables: &Tables<'_>| tables.text("image").is_some() || text(tables.get("role")) == Some("service");
+        let is_container = |tables: &Tables<'_>| {
+            tables.text("image").is_some()
+                || text(tables.get("role")) == Some("service")
+                || tables.get(CONTAINER).is_some_and(|flag| flag.kind == RawKind::Flag(true))
+        };
         match setting(common, "libvoidstar") {
             Some(stated) => stated.kind == RawKind::Flag(true),
             None => self.program.supports_harness() && groups.iter().any(is_container),

@@ -220,7 +220,10 @@ impl Program {
             "name" => return Some(self.name(machine, nodes)),
             "ip" => return Some(self.address(machine, nodes).to_string()),
             "index" => {
-                let in_service = self.instance(machine, nodes).map(|(_, number)| number);
+                // The members of a cluster need different numbers, even if each has its own group.
+                let instance = self.instance(machine, nodes);
+                let in_service =
+                    instance.filter(|(group, _)| group.software.service.rules.is_service).map(|(_, number)| number);
                 return Some(in_service.unwrap_or(machine.checked_sub(nodes).unwrap_or(machine) + 1).to_string());
             }
             "data" => return Some(DATA.to_owned()),

@@ -13,6 +13,9 @@ use super::template::CommandLine;
 #[derive(Clone, Default)]
 pub(in crate::programs) struct Service {
     pub(in crate::programs) rules: GroupRules,
+    /// Whether the nodes have the group's name, and start and connect as under Docker. Every
+    /// service is a container, but a container may also belong to a quorum.
+    pub(in crate::programs) is_container: bool,
     pub(in crate::programs) hostnames: Vec<String>,
     pub(in crate::programs) address: Option<Ipv4Addr>,
     pub(in crate::programs) ipv6_address: Option<Ipv6Addr>,
@@ -130,10 +133,7 @@ impl HealthCheck {
 impl Service {
     /// Returns whether the group needs a start-up before time 0.
     pub(in crate::programs) fn needs_startup(&self) -> bool {
-        self.rules.is_service
-            || self.health_check.is_some()
-            || !self.depends_on.is_empty()
-            || !self.post_start.is_empty()
+        self.is_container || self.health_check.is_some() || !self.depends_on.is_empty() || !self.post_start.is_empty()
     }
 
     /// Returns whether a node can be unready without a `ready` pattern.

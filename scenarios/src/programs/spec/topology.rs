@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
 
+use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::rng::Delay;
 use shaketable_sim::base::time::Span;
 
@@ -14,8 +15,9 @@ use super::service::{NetworkMode, Networking, Service};
 const LAN: Delay = Delay::Uniform(Span::micros(50), Span::micros(300));
 
 impl Program {
+    /// Returns whether there are containers, in any role.
     pub(in crate::programs) fn has_services(&self) -> bool {
-        self.services().any(|service| service.rules.is_service)
+        self.services().any(|service| service.is_container)
     }
 
     /// Returns the default latency between nodes, unless it is the simulator's.
@@ -38,12 +40,12 @@ impl Program {
         start..start + self.groups[group].nodes
     }
 
-    /// Returns the service that a machine belongs to, and its number in it, from 1.
+    /// Returns the group of a machine that is a container, and its number in it, from 1.
     pub(in crate::programs) fn instance(&self, machine: usize, nodes: usize) -> Option<(&Group, usize)> {
         let mut index = Some(machine).filter(|_| machine < nodes)?;
         for group in &self.groups {
             if index < group.nodes {
-                return group.software.service.rules.is_service.then_some((group, index + 1));
+                return group.software.service.is_container.then_some((group, index + 1));
             }
             index -= group.nodes;
         }
@@ -57,16 +59,25 @@ impl Program {
             return vec![name];
         }
         let group = self.group_of(machine, nodes);
-        let Service { hostnames, rules, network, .. } = &group.software.service;
+        let Service { hostnames, is_container, network, .. } = &group.software.service;
         let own = network.hostname.as_ref().or(hostnames.first().filter(|_| group.nodes == 1));
         let all = own.into_iter().chain([&name]).chain(hostnames).map(String::as_str);
         let mut names = Vec::new();
-        for name in all.chain(rules.is_service.then_some(group.name)).map(str::to_owned) {
+        for name in
+            all.chain(is_container.then_some(group.name)).map(str::to_owned).chain(self.id_alias(machine, nodes))
+        {
             if !names.contains(&name) {
                 names.push(name);
             }
         }
         names
+    }
+
+    /// Returns the id of a node that is no service, such as `n1`, unless that is a name of a group.
+    fn id_alias(&self, machine: usize, nodes: usize) -> Option<String> {
+        let id = NodeId::at(machine).to_string();
+        let is_taken = self.services().any(|service| service.hostnames.contains(&id));
+        (!self.group_of(machine, nodes).software.service.rules.is_service && !is_taken).then_some(id)
     }
 
     /// Returns whether machines have networks, ICMP, rotating DNS answers and shared sockets.
@@ -133,7 +144,7 @@ impl Program {
         }
         let service = &self.group_of(machine, nodes).software.service;
         let is_shared = || (0..nodes).any(|node| node != machine && self.network_owner(node, nodes) == machine);
-        service.rules.is_service && matches!(service.network.mode, NetworkMode::Own | NetworkMode::None) && !is_shared()
+        service.is_container && matches!(service.network.mode, NetworkMode::Own | NetworkMode::None) && !is_shared()
     }
 
     /// Returns the machines that have a static IPv6 address, each by its IPv4 address.

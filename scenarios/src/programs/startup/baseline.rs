@@ -174,7 +174,7 @@ impl Startup<'_> {
         let running = NodeId::all(self.config.nodes).filter(|node| !self.members[node.index()].guest.has_completed());
         let (leaves, others): (BTreeSet<NodeId>, _) = running.partition(|&node| {
             let service = &self.config.software(node).service;
-            service.rules.is_service && !service.gates_others && self.members[node.index()].guest.is_unhealthy()
+            service.is_container && !service.gates_others && self.members[node.index()].guest.is_unhealthy()
         });
         if others.is_empty() { others } else { leaves }
     }

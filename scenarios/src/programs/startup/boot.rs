@@ -179,7 +179,7 @@ fn late_starters(startup: &mut Startup<'_>, mut seen: BTreeSet<(NodeId, String)>
     let is_unchecked = |node: NodeId| {
         let (software, discovery) = (config.software(node), &config.program.discovery);
         let has_check = software.service.health_check.is_some() || software.has_pattern(READY.name);
-        software.service.rules.is_service && !has_check && !discovery.jobs.contains(&node)
+        software.service.is_container && !has_check && !discovery.jobs.contains(&node)
     };
     let unchecked: Vec<NodeId> = NodeId::all(config.nodes).filter(|node| is_unchecked(*node)).collect();
     let mut latest = BTreeMap::new();

@@ -50,8 +50,10 @@ impl<'a> Schedule<'a> {
     ) -> Schedule<'a> {
         let (wanted, preferred) = focus.map(|mode| (mode.milestones, mode.faults)).unwrap_or_default();
         let (plan, protocol) = (&run.plan, run.protocol);
-        let (electorate, voters) = protocol.node_kinds(&run.config, plan.nodes).into_iter().next().unzip();
-        let voters = voters.unwrap_or_else(|| NodeId::all(plan.nodes).collect());
+        let voters = run.peer_groups().into_iter().next();
+        let voters = voters.map_or_else(|| NodeId::all(plan.nodes).collect(), |(_, nodes)| nodes);
+        let kind = protocol.node_kinds(&run.config, plan.nodes).into_iter().next();
+        let electorate = kind.filter(|(_, nodes)| *nodes == voters).map(|(name, _)| name);
         // A run with a heal has no verdict unless a quorum remains.
         let has_room = match plan.heal {
             Some(_) => model.disks == 0 && voters.len() >= 3,

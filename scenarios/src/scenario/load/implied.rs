@@ -9,7 +9,7 @@ use super::program::runs_programs;
 use super::variables::Variables;
 use super::{overrides, raw};
 use crate::input::selection::{ComposeOptions, Selection};
-use crate::programs::keys::PROGRAM;
+use crate::programs::keys::{CONTAINER, PROGRAM};
 use crate::scenario::tables::Tables;
 use crate::stored::program_cases;
 
@@ -87,6 +87,10 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
     if !errors.is_empty() {
         return Ok((root, Included { errors, ..included }));
     }
+    #[cfg(feature = "programs")]
+    if is_compose(path, text) {
+        compose::apply_roles(&mut root);
+    }
     program_cases::state_former_defaults(&mut root);
     #[cfg(feature = "programs")]
     let mut included = runs_programs(&root, tables)
@@ -143,9 +147,12 @@ pub(super) fn set_default(table: &mut Raw, key: &str, value: Raw) {
 fn grouped_nodes(program: &Raw) -> Option<Raw> {
     let table = program.get("groups").filter(|table| !table.entries().is_empty())?;
     let groups = || table.entries().iter().map(|group| &group.value);
-    let is_service = |group: &Raw| group.get("role").is_some_and(|role| role.kind == RawKind::Text("service".into()));
+    let is_container = |group: &Raw| {
+        group.get("role").is_some_and(|role| role.kind == RawKind::Text("service".into()))
+            || group.get(CONTAINER).is_some_and(|flag| flag.kind == RawKind::Flag(true))
+    };
     // Otherwise the common command is probably meant for nodes outside the groups.
-    let is_inherited = groups().all(is_service) && groups().any(|group| group.get("command").is_none());
+    let is_inherited = groups().all(is_container) && groups().any(|group| group.get("command").is_none());
     let size = |group: &Raw| match group.get("nodes") {
         Some(&Raw { kind: RawKind::Int(nodes @ 0..=100), .. }) => nodes,
         _ => 1,

@@ -19,7 +19,7 @@ use crate::scenario::Scenario;
 use crate::scenario::files::{EXAMPLES, read_or_embedded};
 use crate::scenario::load::{is_saved_case, load, raw};
 use crate::scenario::tables::Tables;
-use crate::stored::program_cases;
+use crate::stored::{numbered_members, program_cases};
 
 /// Which saved cases take their settings from their origin.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -205,6 +205,7 @@ impl<'a> CaseFile<'a> {
         // Messages name the origin as the user does.
         let root = root.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(root);
         let origin = if origin.file.starts_with(EXAMPLES) { origin } else { origin.below(root) };
+        let origin = numbered_members::origin_of(&self.root, origin);
         // The origin may have been a pipe.
         let is_file = origin.file.is_file() || !(origin.file.exists() || crate::input::is_stdin(&origin.file));
         let read = || is_file.then(|| read_or_embedded(&origin.name(), self.tables))?.ok();

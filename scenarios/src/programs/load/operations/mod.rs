@@ -3,6 +3,7 @@
 pub(in crate::programs) mod declare;
 mod step;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use shaketable_sim::base::id::NodeId;
@@ -10,6 +11,7 @@ use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, Value, suggest};
 use shaketable_sim::plan::CLIENTS;
 
+use super::properties::items;
 use super::{Reader, setting, text};
 use crate::programs::keys::operations::{OPERATIONS, VALUE_SIZE};
 use crate::programs::spec::operations::workloads::{BACKUP, RESTORE, WORKLOADS, WorkloadType};
@@ -118,13 +120,24 @@ impl Reader {
         }
     }
 
-    /// Returns the nodes that a `node` key names.
+    /// Returns the nodes that a `node` key names, in the order of the cluster.
     fn nodes_named(&mut self, place: &Raw) -> Option<Vec<NodeId>> {
+        if items(Some(place)).is_empty() {
+            self.errors.push(place.error("the list of nodes is empty"));
+        }
+        let named = items(Some(place)).iter().filter_map(|name| self.members_named(name));
+        let nodes: BTreeSet<NodeId> = named.flatten().collect();
+        (!nodes.is_empty()).then(|| Vec::from_iter(nodes))
+    }
+
+    /// Returns the nodes with a name, an id or a group.
+    fn members_named(&mut self, place: &Raw) -> Option<Vec<NodeId>> {
         let name = text(Some(place)).unwrap_or_default();
         let (program, count) = (&self.program, self.program.node_count());
         let names =
             |node: NodeId| [program.name(node.index(), count), program.group_of(node.index(), count).name.to_owned()];
-        let nodes: Vec<NodeId> = NodeId::all(count).filter(|node| names(*node).iter().any(|own| own == name)).collect();
+        let is_named = |node: &NodeId| name.parse() == Ok(*node) || names(*node).iter().any(|own| own == name);
+        let nodes: Vec<NodeId> = NodeId::all(count).filter(is_named).collect();
         if nodes.is_empty() {
             let mut known: Vec<String> = NodeId::all(count).flat_map(names).collect();
             known.sort();
@@ -158,7 +171,7 @@ impl Reader {
                 return self.nodes_named(first);
             }
             let names: Vec<_> = groups.iter().map(|group| group.name).collect();
-            let help = format!("it names the service that gets the requests: {}", names.join(", "));
+            let help = format!("it lists the services that get the requests, among {}", names.join(", "));
             self.errors.push(table.error("missing key `node`").help(help));
         }
         Some(nodes).filter(|nodes| !nodes.is_empty())

@@ -13,7 +13,7 @@ use shaketable_sim::param::{Args, ParamError, Raw, Value, suggest};
 
 use super::properties::items;
 use super::{Reader, entries, text};
-use crate::programs::keys::READY_AFTER_HEAL;
+use crate::programs::keys::{CONTAINER, READY_AFTER_HEAL};
 use crate::programs::spec::program::{READY, Software};
 use crate::programs::spec::service::{Condition, HealthCheck, NetworkMode, Restart, Service};
 use crate::programs::spec::template::CommandLine;
@@ -27,7 +27,8 @@ const MAX_HOSTNAMES: usize = 32;
 const MAX_LABEL: usize = 63;
 const MAX_HOSTNAME: usize = 253;
 
-const KEYS: [&str; 7] = ["hostnames", "address", "ipv6-address", "depends-on", "healthcheck", "restart", "post-start"];
+const KEYS: [&str; 8] =
+    [CONTAINER, "hostnames", "address", "ipv6-address", "depends-on", "healthcheck", "restart", "post-start"];
 
 fn expected(what: &str, found: &str, place: &Raw) -> ParamError {
     place.error(format!("expected {what}, found `{}`", printable(found)))
@@ -98,17 +99,22 @@ impl Reader {
         service.address = raw.get("address").and_then(|address| self.address(index, address));
         service.ipv6_address = raw.get("ipv6-address").and_then(|address| self.ipv6_address(index, address));
         service.gates_others = gates_others;
-        let is_container = service.rules.is_service;
+        let is_container = service.rules.is_service || args.get(CONTAINER) == Some(&Value::Flag(true));
+        service.is_container = is_container;
+        if is_container && args.get(CONTAINER) == Some(&Value::Flag(false)) {
+            self.errors.extend(raw.get(CONTAINER).map(|place| place.error("a service is always a container")));
+        }
         // Docker marks such a container as unhealthy, and runs it.
         service.lacks_health_command = is_container && !gates_others && self.lacks_health_command(&software, raw);
-        if !service.lacks_health_command && (service.rules.is_service || raw.get("healthcheck").is_some()) {
+        if !service.lacks_health_command && (is_container || raw.get("healthcheck").is_some()) {
             service.health_check = self.health_check(&software, args, raw.get("healthcheck"));
         }
         service.rules.checked_after_heal =
             (is_container || service.health_check.is_some()).then_some(READY_AFTER_HEAL.0);
         service.restarts_after_outage = is_container && args.get("restart-after-outage") == Some(&Value::Flag(true));
         self.publish(&mut service, raw.get("publish"));
-        for key in ["publish", "restart-after-outage"].into_iter().filter(|_| !service.rules.is_service) {
+        let keys = [("publish", is_container), ("restart-after-outage", service.rules.is_service)];
+        for (key, _) in keys.into_iter().filter(|(_, applies)| !applies) {
             self.errors.extend(raw.get(key).map(|place| place.error(format!("`{key}` needs `role = \"service\"`"))));
         }
         self.restart_policy(&mut service, args, raw);
@@ -243,7 +249,7 @@ impl Reader {
             .filter(|&index| groups[index].nodes > 0)
             .find(|&index| {
                 let group = &groups[index];
-                let has_numbers = group.software.service.rules.is_service && group.nodes > 1;
+                let has_numbers = group.software.service.is_container && group.nodes > 1;
                 numbered.is_some_and(|(base, number)| {
                     has_numbers && base == group.name && (1..=group.nodes).contains(&number)
                 }) || name.parse().is_ok_and(|node: NodeId| self.program.members(index).contains(&node.index()))
@@ -253,15 +259,15 @@ impl Reader {
 
     /// Reports the names of a group that also mean other nodes.
     fn check_names(&mut self, index: usize, raw: &Raw) {
-        let is_service = |group: usize| self.program.groups[group].software.service.rules.is_service;
+        let is_container = |group: usize| self.program.groups[group].software.service.is_container;
         let name = self.program.groups[index].name;
         let aliases = texts(raw.get("hostnames")).filter(|(alias, _)| alias.parse::<NodeId>().is_ok());
-        let aliases = aliases.filter(|(alias, _)| self.group_named(alias).is_some_and(|other| !is_service(other)));
+        let aliases = aliases.filter(|(alias, _)| self.group_named(alias).is_some_and(|other| !is_container(other)));
         let taken =
             aliases.chain([(name, raw)]).find(|(name, _)| self.group_named(name).is_some_and(|other| other != index));
         if let Some((name, place)) = taken.filter(|_| self.errors.is_empty()) {
             self.errors.push(place.error(format!("the name `{name}` already refers to other nodes")));
-        } else if is_service(index) && self.program.groups[index].nodes > 0 && self.errors.is_empty() {
+        } else if is_container(index) && self.program.groups[index].nodes > 0 && self.errors.is_empty() {
             let nodes = self.program.members(index).end;
             self.check_hostname(&self.program.name(nodes - 1, nodes), MAX_LABEL, raw);
         }

@@ -58,7 +58,7 @@ impl Config {
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
         hardware.container.process.starts_fresh =
-            container.image.is_some() || self.software(machine).service.rules.is_service;
+            container.image.is_some() || self.software(machine).service.is_container;
         hardware.container.layers = self.program.layers.iter().map(|(layer, _)| layer.clone()).collect();
         hardware.container.mounts.clone_from(&container.mounts);
         hardware.container.supports_harness = self.program.supports_harness();

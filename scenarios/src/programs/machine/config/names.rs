@@ -78,7 +78,7 @@ impl Config {
         let is_alias = |name: &String| networks.iter().any(|(_, aliases)| aliases.contains(name));
         common.retain(|name| *name == own || name == group || !is_alias(name));
         common.extend(domain.iter().map(|domain| format!("{own}.{domain}")));
-        let index = self.expand("{index}", NodeId::at(machine));
+        let index = self.program.instance(machine, self.nodes).map_or(machine + 1, |(_, number)| number).to_string();
         common.splice(..0, container_name.iter().map(|name| name.replace("{index}", &index)));
         let mut names = Vec::new();
         for (network, aliases) in networks.iter().filter(|(network, _)| self.is_on(viewer, network)) {

@@ -167,7 +167,7 @@ impl Health {
 
 impl Guest {
     pub(super) fn health_rules(&self) -> Rules {
-        let follows_docker = self.service().rules.is_service;
+        let follows_docker = self.service().is_container;
         let is_startup = self.cluster.head_starts.borrow().is_empty();
         Rules {
             counts_as_docker: follows_docker,

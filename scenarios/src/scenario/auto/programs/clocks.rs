@@ -42,10 +42,8 @@ pub(super) enum Direction {
 impl Scenario {
     /// Makes the group of a node track its readings of the clock.
     pub(super) fn track_clock_readings(&mut self, node: &str) {
-        let groups = self.protocol.node_kinds(&self.config, self.plan.nodes);
-        let group = groups.iter().find(|(_, nodes)| nodes.iter().any(|member| member.to_string() == node));
         let mut names = clock_readers(&self.config).to_vec();
-        names.push(group.map_or("server", |(name, _)| name).to_owned());
+        names.push(node.parse().map_or("server", |node| self.group_name(node)).to_owned());
         search::set(&mut self.config, &CLOCK_READINGS, Value::Names(names));
     }
 

@@ -41,6 +41,7 @@ use shaketable_sim::plan::Heal;
 
 use super::disruption::loses_disk;
 use super::sample::percent;
+use crate::programs::keys::CONTAINER;
 use crate::programs::keys::search::{self, COMMAND_WINDOW};
 use crate::runtime::Driver;
 use crate::scenario::{Scenario, Strategy};
@@ -99,9 +100,39 @@ impl Scenario {
         self.plan.faults.iter().any(|fault| fault.kind.name != OPERATOR_COMMAND)
     }
 
+    /// Returns the name of a node's group in the scenario.
+    fn group_name(&self, node: NodeId) -> &'static str {
+        let groups = self.protocol.node_kinds(&self.config, self.plan.nodes);
+        groups.iter().find(|(_, nodes)| nodes.contains(&node)).map_or("server", |(name, _)| name)
+    }
+
+    /// Returns the name of the peers among which a group counts. A Compose file needs a service for
+    /// each member of a cluster, but these form one set of replicas.
+    fn peers_of(&self, group: &'static str) -> &'static str {
+        let Some(Value::Table(groups)) = self.config.get("groups").filter(|_| self.protocol.hosted) else {
+            return group;
+        };
+        let Some(Value::Table(keys)) = groups.get(group) else { return group };
+        let is_member = keys.get(CONTAINER) == Some(&Value::Flag(true)) && keys.choice("role") == "replica";
+        if is_member { "replicas" } else { group }
+    }
+
+    /// Returns the sets of nodes that have the same job, each with its name.
+    pub(crate) fn peer_groups(&self) -> Vec<(&'static str, Vec<NodeId>)> {
+        let mut merged: Vec<(&str, Vec<NodeId>)> = Vec::new();
+        for (group, nodes) in self.protocol.node_kinds(&self.config, self.plan.nodes) {
+            let name = self.peers_of(group);
+            match merged.iter_mut().find(|(known, _)| *known == name) {
+                Some((_, peers)) => peers.extend(nodes),
+                None => merged.push((name, nodes)),
+            }
+        }
+        merged
+    }
+
     /// Returns whether two nodes run the same program.
     pub(crate) fn share_group(&self, one: usize, other: usize) -> bool {
-        let groups = self.protocol.node_kinds(&self.config, self.plan.nodes);
+        let groups = self.peer_groups();
         groups.iter().all(|(_, nodes)| nodes.contains(&NodeId::at(one)) == nodes.contains(&NodeId::at(other)))
     }
 

@@ -133,8 +133,7 @@ impl Scenario {
     /// their recoveries are expensive, and mostly those of a database.
     pub(crate) fn listing_restarts(&self) -> Vec<(NodeId, PlannedFault)> {
         let exposed = if self.has_services() { Vec::new() } else { self.exposed_nodes("kill") };
-        let kinds = self.protocol.node_kinds(&self.config, self.plan.nodes);
-        let mut groups: Vec<Vec<NodeId>> = kinds.into_iter().map(|(_, nodes)| nodes).collect();
+        let mut groups: Vec<Vec<NodeId>> = self.peer_groups().into_iter().map(|(_, nodes)| nodes).collect();
         if groups.is_empty() {
             groups.push(exposed.clone());
         }

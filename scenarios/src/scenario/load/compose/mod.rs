@@ -44,6 +44,13 @@ pub(super) fn scenario(Selection { file: path, options }: &Selection, content: &
     (root, included)
 }
 
+/// Completes the scenario of a Compose file, if `--set` has given its services other roles.
+pub(super) fn apply_roles(root: &mut Raw) {
+    if let Some(groups) = secrets::child(root, PROGRAM).and_then(|program| secrets::child(program, "groups")) {
+        groups::apply_roles(groups, true);
+    }
+}
+
 pub(super) fn application_in(directory: &Path, options: &ComposeOptions) -> Option<Selection> {
     if !directory.is_dir() {
         return None;
@@ -131,7 +138,7 @@ fn apply(
     }));
     if included.errors.is_empty() {
         options::omit(&mut program, &options.omitted);
-        groups::add(&mut program, &services, (directory, &references), &mut included.errors);
+        groups::add(&mut program, &services, (directory, &references), included);
         included
             .notes
             .extend(test_service::replace(&mut program, &|program| _ = secrets::reveal_program(program, base)));

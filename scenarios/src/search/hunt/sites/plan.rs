@@ -155,7 +155,7 @@ fn stops(visit: &SiteVisit, can_black_out: bool) -> Vec<(Stage, SiteFault, usize
 
 impl<'a> Listing<'a> {
     pub(super) fn new(scenario: &Scenario, visits: Vec<&'a SiteVisit>, after_restart: bool) -> Listing<'a> {
-        let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
+        let groups = scenario.peer_groups();
         let (mut sites, mut site_of): (Vec<Site>, Vec<usize>) = (Vec::new(), Vec::new());
         for (index, visit) in visits.iter().enumerate() {
             let name = site_name(&groups, visit);

@@ -183,7 +183,7 @@ impl SitePass {
 
     /// Adds the sites of the run with one restart: those of the recovery, and any new ones later.
     fn add_second_listing(&mut self, Observed { scenario, visits, .. }: Observed<'_>) {
-        let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
+        let groups = scenario.peer_groups();
         let since = scenario.listing_restart_time();
         let mut listed = Vec::new();
         for (node, _) in scenario.listing_restarts() {
@@ -202,7 +202,7 @@ impl SitePass {
             return;
         }
         let Observed { scenario, visits, .. } = observed;
-        let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
+        let groups = scenario.peer_groups();
         let mut seen: Vec<(NodeId, &str)> = Vec::new();
         for visit in visits {
             if seen.contains(&(visit.node, &visit.site.name)) {

@@ -39,7 +39,6 @@ pub(super) enum Targets {
 }
 
 struct Group {
-    name: &'static str,
     nodes: Vec<NodeId>,
     /// Those of a service that have traffic without faults, or else all. A fault on an idle spare
     /// affects no caller.
@@ -93,22 +92,29 @@ impl Scenario {
         let (groups, declared) = (self.exposed_groups(&[]), self.runtime.dependencies(self.plan.nodes));
         let lost = self.expendable_targets(&groups);
         let is_tested = |group: &Group| {
-            lost.iter().any(|target| *target == group.nodes[0].to_string() || (target == "leader" && !group.is_service))
+            let is_member = |target: &String| group.nodes.iter().any(|node| node.to_string() == *target);
+            lost.iter().any(|target| is_member(target) || (target == "leader" && !group.is_service))
         };
         let replicated = groups.iter().filter(|group| group.nodes.len() > 1 && !group.is_caller(&declared));
-        replicated.filter(|group| self.uses_sockets() && !is_tested(group)).map(|group| group.name).collect()
+        let untested = replicated.filter(|group| self.uses_sockets() && !is_tested(group));
+        untested.map(|group| self.group_name(group.nodes[0])).collect()
     }
 
     /// Returns the groups that accept some faults, with the dependencies first.
     fn exposed_groups(&self, idle: &[NodeId]) -> Vec<Group> {
         let kinds = self.protocol.node_kinds(&self.config, self.plan.nodes);
         if kinds.is_empty() {
-            return vec![Group::new("server", NodeId::all(self.plan.nodes).collect(), false, idle)];
+            return vec![Group::new(NodeId::all(self.plan.nodes).collect(), false, idle)];
         }
+        let exposed = self.protocol.group_rules().zip(kinds);
+        let exposed = Vec::from_iter(exposed.filter(|(rules, _)| !rules.is_setup_job && rules.exempt.contains(&false)));
+        let rules_of =
+            |node: &NodeId| exposed.iter().find(|(_, (_, nodes))| nodes.contains(node)).map(|(rules, _)| rules);
         let mut groups = Vec::new();
-        for (rules, (name, nodes)) in self.protocol.group_rules().zip(kinds) {
-            if !rules.is_setup_job && rules.exempt.contains(&false) && !nodes.is_empty() {
-                groups.push(Group::new(name, nodes, rules.is_service, idle));
+        for (_, mut nodes) in self.peer_groups() {
+            nodes.retain(|node| rules_of(node).is_some());
+            if let Some(rules) = nodes.first().and_then(rules_of) {
+                groups.push(Group::new(nodes, rules.is_service, idle));
             }
         }
         let dependencies = self.runtime.dependencies(self.plan.nodes);
@@ -138,8 +144,10 @@ impl Scenario {
 
     fn expendable_targets(&self, groups: &[Group]) -> Vec<String> {
         if let Some(Value::Names(names)) = self.config.get(EXPENDABLE) {
-            let named = groups.iter().filter(|group| names.iter().any(|name| name == group.name));
-            return named.map(|group| group.active[0].to_string()).collect();
+            let active = groups.iter().flat_map(|group| &group.active).map(|&node| (self.group_name(node), node));
+            let mut named = Vec::from_iter(active.filter(|(group, _)| names.iter().any(|name| name == group)));
+            named.dedup_by_key(|(group, _)| *group);
+            return named.iter().map(|(_, node)| node.to_string()).collect();
         }
         // Only an observed election shows that a cluster is meant to replace a node. A test command
         // may expect every node after the heal.
@@ -153,10 +161,10 @@ impl Scenario {
 }
 
 impl Group {
-    fn new(name: &'static str, nodes: Vec<NodeId>, is_service: bool, idle: &[NodeId]) -> Group {
+    fn new(nodes: Vec<NodeId>, is_service: bool, idle: &[NodeId]) -> Group {
         let has_traffic = is_service && nodes.iter().any(|node| !idle.contains(node));
         let active = nodes.iter().copied().filter(|node| !has_traffic || !idle.contains(node)).collect();
-        Group { name, nodes, active, is_service }
+        Group { nodes, active, is_service }
     }
 
     fn is_caller(&self, dependencies: &[NodeId]) -> bool {

@@ -11,10 +11,12 @@ use shaketable_containers::compose::{
 use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind, suggest};
 
+use super::Included;
 use super::secrets::insert_references;
-use crate::programs::keys::MOUNTED_FILES;
+use crate::programs::keys::{CONTAINER, MOUNTED_FILES};
 use crate::programs::{escape, is_name};
 use crate::scenario::load::implied::set_default;
+use crate::stored::numbered_members;
 
 /// Each fault class, with the exemptions that together exclude it. Disk faults need a crash, and a
 /// service with all four exemptions is meant to have no faults.
@@ -86,7 +88,7 @@ pub(super) fn add(
     program: &mut Raw,
     services: &[Service],
     (directory, references): (&Path, &BTreeMap<String, String>),
-    errors: &mut Vec<ParamError>,
+    Included { errors, notes, .. }: &mut Included,
 ) {
     let mut groups = table(&services[0].name, []);
     let mut written = take(program, "groups").unwrap_or_else(|| groups.clone());
@@ -112,23 +114,38 @@ pub(super) fn add(
         let error = ParamError::new(at.clone(), format!("the Compose file defines no group `{key}`"));
         errors.push(error.help(format!("{nearest}\nto add a group, give it a `role`")));
     }
+    let numbered = numbered_members::note(program, &groups);
+    apply_roles(&mut groups, numbered.is_none());
+    notes.extend(numbered);
     merge(&mut groups, written);
     set_default(program, "groups", groups);
+}
+
+/// Lets services with another role remain containers, and removes the keys that no longer apply.
+pub(super) fn apply_roles(groups: &mut Raw, are_containers: bool) {
+    let RawKind::Table(groups) = &mut groups.kind else { return };
+    let has_other_role =
+        |group: &Raw| group.get("role").is_some_and(|role| role.kind != RawKind::Text("service".into()));
+    for group in groups.iter_mut().map(|group| &mut group.value).filter(|group| has_other_role(group)) {
+        take(group, "restart-after-outage");
+        match take(group, CONTAINER).unwrap_or(Raw { at: group.at.clone(), kind: RawKind::Flag(are_containers) }) {
+            Raw { kind: RawKind::Flag(false), .. } => drop(take(group, "publish")),
+            flag => set_default(group, CONTAINER, flag),
+        }
+    }
 }
 
 /// Removes the keys that the overrides make meaningless.
 fn remove_replaced(group: &mut Raw, overrides: &Raw, common_image: Option<&Raw>) {
     let has = |key| overrides.get(key).is_some();
     let is_local = overrides.get("image").or(common_image).is_some_and(|image| image.kind == RawKind::Text("".into()));
-    let has_other_role = overrides.get("role").is_some_and(|role| role.kind != RawKind::Text("service".into()));
     let replaced = [
         ("image", common_image.is_some()),
         ("entrypoint", is_local && has("command")),
         ("workdir", is_local),
         ("run-as", is_local || has("user")),
         ("max-restarts", has("restart")),
-        ("restart-after-outage", has("restart") || has_other_role),
-        ("publish", has_other_role),
+        ("restart-after-outage", has("restart")),
     ];
     for (key, _) in replaced.into_iter().filter(|(_, is_replaced)| *is_replaced) {
         take(group, key);
