@@ -239,12 +239,15 @@ fn retries_do_not_multiply_the_bytes_of_a_join() {
 }
 
 #[test]
-fn an_uptime_that_omits_unavailable_keys_says_so() {
+fn unavailable_keys_lower_the_uptime() {
     let scenario = "protocol = 'ring'\nnodes = 6\nduration = '3s'\nseeds = '0..1'\n\
         clients = { keys = 1000, rate = 200, count = 300 }\n\
         fault = [{ crash = { node = ['n1', 'n4'], at = '0s', for = '3s' } }]";
-    let output = text(&project("partial", scenario), &["--columns=uptime"], 0);
-    assert_contains(&output, &["downtime counts only outages of all keys"]);
+    let directory = project("partial", scenario);
+    let [uptime, succeeded] = figures(&directory, "", ["uptime", "succeeded"]);
+    assert!(uptime < 0.95e6 && uptime == succeeded, "{uptime} {succeeded}");
+    text(&directory, &["--set=expect.bounds=uptime >= 99%"], 1);
+    assert_contains(&text(&directory, &["--columns=downtime"], 0), &["downtime counts only outages of all keys"]);
 }
 
 #[test]

@@ -106,15 +106,15 @@ pub(crate) fn downtime_note(figures: &ServiceFigures) -> Option<String> {
         .then(|| "the latencies omit the downtime, unless `clients.rate` is set".to_owned())
 }
 
-/// Returns a caveat if the user asks for the uptime, and far more requests failed than it explains.
+/// Returns a caveat if the user asks for the downtime, and far more requests failed than it explains.
 fn partial_outage_note(configuration: &Configuration) -> Option<String> {
     let Configuration { figures, bounds, .. } = configuration;
     let heads = figures.columns().map(|column| &column.head);
     let mut names = heads.chain(bounds.iter().map(|bound| &bound.figure.name));
-    let is_asked = names.any(|name| name.ends_with("uptime") || name.ends_with("downtime"));
+    let is_asked = names.any(|name| name.ends_with("downtime"));
     let failed = figures.overall()[0].filter(|&failed| is_asked && failed > figures.share_down() + MILLION / 100)?;
     Some(format!(
-        "{}% of the requests failed; downtime counts only outages of all keys, so bound `succeeded`",
+        "{}% of the requests failed; downtime counts only outages of all keys, so bound `uptime` or `succeeded`",
         failed / 10_000
     ))
 }

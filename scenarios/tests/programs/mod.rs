@@ -213,7 +213,7 @@ fn a_cluster_that_serves_only_reads_or_stops_late_does_not_pass() {
         |command: &str| STORE.replace("./store client", command).replace("\"5s\"", "\"20s\"").replace("0..3", "0..1");
     let read_only = with_client("./refuser write");
     let with_heal = format!("{read_only}[heal]\nat = \"12s\"\nwithin = \"8s\"\n");
-    assert!(project.run(&with_heal, 1).contains("no write has succeeded since"));
+    assert!(project.run(&with_heal, 1).contains("writes have been waiting since"));
     assert!(project.run(&read_only.replace("[program]", "[program]\nheal = false"), 3).contains("has succeeded"));
     let stops_after = |count| with_client(&format!("./refuser read {count}"));
     let only_reads = |scenario: String| scenario.replace("count = 2", "count = 2\nreads = 100");

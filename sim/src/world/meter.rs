@@ -6,6 +6,7 @@ use super::Core;
 use crate::base::id::{Endpoint, NodeId};
 use crate::base::time::{Instant, Span};
 use crate::facts::Role;
+use crate::faults::Action;
 use crate::plan::figure::Figure;
 use crate::plan::workload::NextRequest;
 use crate::result::availability::Waits;
@@ -43,6 +44,8 @@ struct Member {
     backlogs: Vec<Backlog>,
     /// How long the oldest had lasted when a membership change omitted the node.
     cancelled: Option<Span>,
+    /// The committed entries that it had not applied when its process last ended.
+    lag_at_stop: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -137,9 +140,17 @@ impl Core<'_> {
         }
     }
 
+    /// Takes the last measurements of a node whose process is about to end.
+    pub(super) fn measure_stop(&mut self, node: NodeId) {
+        self.measure_keys(node);
+        let lag = (self.meter.is_some() && node.index() < self.plan.nodes).then(|| self.present_lag(node));
+        let member = self.meter.as_mut().and_then(|meter| meter.members.get_mut(node.index()));
+        member.into_iter().zip(lag).for_each(|(member, lag)| member.lag_at_stop = lag);
+    }
+
     /// Reads the numbers of keys from a node whose process or run is about to end. It counts the
     /// received keys from its start.
-    pub(super) fn measure_keys(&mut self, node: NodeId) {
+    fn measure_keys(&mut self, node: NodeId) {
         self.measure_served(node);
         let (Some(meter), Some(nodes)) = (&mut self.meter, &self.nodes) else { return };
         let of = Some(Endpoint::Node(node));
@@ -154,19 +165,35 @@ impl Core<'_> {
         }
     }
 
-    /// Returns the members that run, each with the committed entries that it has not applied.
-    fn lags(&self) -> Vec<(NodeId, u64)> {
+    /// Returns the number of committed entries that a node has not applied.
+    fn present_lag(&self, node: NodeId) -> u64 {
+        self.commits_in_log_of(node).saturating_sub(self.machines[node.index()].observation.applied)
+    }
+
+    /// Returns whether a fault has stopped a node for good, which exempts it from catching up.
+    fn is_gone(&self, node: NodeId) -> bool {
+        self.injector.in_force().any(|(_, fault, action)| {
+            let stops = matches!(action, Action::Crash { .. } | Action::Stop { .. });
+            fault.permanent && stops && action.nodes().contains(&node)
+        })
+    }
+
+    /// Returns each member with its lag. A member that is down keeps the lag that it had when it
+    /// stopped, so that a crash does not improve the figure.
+    fn lags(&self, states: &[Member]) -> Vec<(NodeId, u64)> {
         // After a panic, there are no nodes to ask for the members.
         if self.nodes.is_none() || self.coverage.commits == 0 {
             return Vec::new();
         }
         let (views, learners) = (self.membership_views(), self.learners());
         let members = NodeId::all(self.plan.nodes).filter(|node| views.all_include(*node) || learners.contains(node));
-        let states = members.map(|node| (node, &self.machines[node.index()]));
-        let running = states.filter(|(_, machine)| machine.up && machine.observation.role != Role::Peer);
-        running
-            .map(|(node, machine)| (node, self.commits_in_log_of(node).saturating_sub(machine.observation.applied)))
-            .collect()
+        let lag = |node: NodeId| match &self.machines[node.index()] {
+            machine if machine.up => (machine.observation.role != Role::Peer).then(|| self.present_lag(node)),
+            machine => {
+                (machine.last_role != Role::Peer && !self.is_gone(node)).then(|| states[node.index()].lag_at_stop)
+            }
+        };
+        members.filter_map(|node| Some((node, lag(node)?))).collect()
     }
 
     /// Ends the measurements now, although the run continues.
@@ -212,6 +239,7 @@ impl Core<'_> {
         let injected = self.injector.injected();
         figures.set("faults", None, injected.len() as u64);
         figures.set("faults-acted", None, injected.iter().filter(|fault| fault.acted > 0).count() as u64);
+        self.lags(&members).into_iter().for_each(|(node, lag)| figures.raise("lag", Endpoint::Node(node), lag.into()));
         let has_caught_up = !figures.select(&Figure::read("catch-up")).is_empty();
         for ((node, member), machine) in
             NodeId::all(self.plan.nodes).map(Endpoint::Node).zip(members).zip(&self.machines)
@@ -232,7 +260,6 @@ impl Core<'_> {
             }
             figures.get("keys-stored", node).into_iter().for_each(|count| figures.raise("keys-stored", node, count));
         }
-        self.lags().into_iter().for_each(|(node, lag)| figures.raise("lag", Endpoint::Node(node), lag.into()));
         for sent in self.network.sent() {
             figures.add("messages-sent", Some(sent.from), sent.count);
             if matches!(sent.from, Endpoint::Client(_)) {

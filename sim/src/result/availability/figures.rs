@@ -90,7 +90,10 @@ impl Waits {
         let measured =
             sample.time_under_load - self.started.since(self.start_of_load(first.invoked.at).min(self.started));
         let down = ratio(sample.downtime.as_nanos(), measured.as_nanos(), MILLION);
-        down.into_iter().for_each(|down| figures.set("uptime", None, MILLION.saturating_sub(down)));
+        // While only some keys are unavailable, other requests keep ending the outages.
+        let failed = sample.failed - self.failed_in_startup;
+        let refused = ratio(failed, failed + sample.succeeded, MILLION).unwrap_or(0);
+        down.into_iter().for_each(|down| figures.set("uptime", None, MILLION.saturating_sub(down.max(refused))));
         for (total, name) in [("messages-sent", "messages/op"), ("bytes-sent", "bytes/op")] {
             let select = |scope| figures.select(&Figure { name: total.to_owned(), scope });
             for (of, sent) in [Scope::Run, Scope::Nodes].map(select).concat() {

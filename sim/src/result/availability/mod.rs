@@ -144,6 +144,8 @@ pub struct Waits {
     is_starting: bool,
     /// The end of the start-up, or zero until then. Waits count from this time.
     started: Instant,
+    /// The requests that had been given up or dropped by then.
+    failed_in_startup: u64,
     /// The shortest time from a request to its own success, including the start-up.
     fastest: Option<Span>,
     /// The longest time after which a request was given up.
@@ -221,6 +223,7 @@ impl Waits {
             totals: [Span::ZERO; 3],
             is_starting: true,
             started: Instant::ZERO,
+            failed_in_startup: 0,
             fastest: None,
             longest_failure: Span::ZERO,
             timeout,
@@ -296,6 +299,7 @@ impl Waits {
     pub(crate) fn end_startup(&mut self, now: Instant) {
         if std::mem::take(&mut self.is_starting) {
             self.started = now;
+            self.failed_in_startup = self.dropped + self.clients.iter().map(|client| client.failed).sum::<u64>();
             self.unsent.clear();
             self.classes.iter_mut().for_each(|waiter| waiter.restart(now));
             for client in &mut self.clients {

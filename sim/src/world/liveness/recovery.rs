@@ -242,13 +242,17 @@ impl Core<'_> {
         for (party, since) in self.stalled(self.now - bound) {
             match party {
                 Party::Class { is_read } => {
-                    classes.push(format!("no {} has succeeded since {since}", if is_read { "read" } else { "write" }));
+                    let class = if is_read { "reads" } else { "writes" };
+                    classes.push(format!("{class} have been waiting since {since}, and none has succeeded"));
                 }
                 Party::Client(client) => {
                     let place = if party == overdue { 0 } else { clients.len() };
                     clients.insert(
                         place,
-                        format!("{}; it has had no success since {since}", self.describe_unserved(client)),
+                        format!(
+                            "{}; none of its requests from {since} on has succeeded",
+                            self.describe_unserved(client)
+                        ),
                     );
                 }
                 Party::Node(node) => {
