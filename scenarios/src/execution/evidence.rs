@@ -4,14 +4,16 @@
 use serde::{Deserialize, Serialize};
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::Verdict;
-use shaketable_sim::protocol::AnyService;
-use shaketable_sim::result::{Coverage, Run};
-use shaketable_sim::spec::Spec;
+use shaketable_sim::protocol::{AnyService, Ret};
+use shaketable_sim::result::{Coverage, Run, Stage};
 use shaketable_sim::spec::history::{Operation, Outcome};
+use shaketable_sim::spec::{Spec, any, kv, queue, register};
 
 use crate::programs::keys::MAELSTROM;
 use crate::runtime::{Completion, Driver};
 use crate::scenario::{Expected, Scenario, Strategy};
+
+const NO_VALUES: &str = "no operation returned a value, so no write was read back; add reads to the workload";
 
 /// Adds the evidence of a run to its coverage. An expected violation needs none besides itself.
 pub(super) fn record(scenario: &Scenario, run: &mut Run<AnyService>) {
@@ -28,6 +30,12 @@ pub(super) fn record(scenario: &Scenario, run: &mut Run<AnyService>) {
         }
         Driver::Commands(_) | Driver::Programs => scenario.runtime.completion(run),
     };
+    if has_only_acknowledgements(run) {
+        let checks = scenario.checks().into_iter().filter(|check| check.stage == Stage::History);
+        for check in checks.filter(|check| !check.name.starts_with("invariant/")) {
+            *run.coverage.evidence.open.of((check.name, NO_VALUES.to_owned())) = 1;
+        }
+    }
     let coverage = &mut run.coverage;
     coverage.evidence.passed += 1;
     coverage.evidence.fault_acted += u64::from(coverage.faults_acted > 0);
@@ -35,6 +43,19 @@ pub(super) fn record(scenario: &Scenario, run: &mut Run<AnyService>) {
     coverage.evidence.workload_completed += u64::from(workload == Some(true));
     coverage.evidence.has_final_checks += u64::from(final_checks.is_some());
     coverage.evidence.final_checks_completed += u64::from(final_checks == Some(true));
+}
+
+/// Returns whether operations have succeeded, but none has returned data. Such a history fits every
+/// consistency model, whatever the cluster has lost.
+fn has_only_acknowledgements(run: &Run<AnyService>) -> bool {
+    let outcomes = run.history.iter().map(|operation| &operation.outcome);
+    let mut results =
+        outcomes.filter_map(|it| if let Outcome::Ok { ret, .. } = it { Some(ret) } else { None }).peekable();
+    results.peek().is_some()
+        && results.all(|ret| {
+            use any::Ret::{Kv, Queue, Register};
+            matches!(ret, Ret::Shipped(Register(register::Ret::Done) | Kv(kv::Ret::Done) | Queue(queue::Ret::Done)))
+        })
 }
 
 /// Returns whether both reads and writes have succeeded, as far as the workload has them. Either

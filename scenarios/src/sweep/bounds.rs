@@ -53,9 +53,7 @@ impl Part {
         let Some(share) = bound.share.map(|share| Share(share.parts())) else {
             return match misses {
                 1.. => Answer::Missed,
-                0 if bound.figure.only_grows() && open > seeds / 10 => {
-                    undecided(open_waits(bound, sample), LONGER_RUNS.to_owned())
-                }
+                0 if open > seeds / 10 => undecided(open_waits(bound, sample), LONGER_RUNS.to_owned()),
                 0 => Answer::Met,
             };
         };

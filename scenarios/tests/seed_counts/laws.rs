@@ -149,3 +149,41 @@ fn an_outage_that_never_ends_meets_no_bound() {
         assert_has(&text(&project("law-open", &more), &run, 4), &["which ended during that wait"]);
     }
 }
+
+#[test]
+fn a_late_crash_hides_no_lag() {
+    let scenario = |faults: &str| {
+        let faults = format!("fault = [{{ campaign = {{ node = 'n1', at = '1ms' }} }}, {faults}]");
+        project("law-lag", &format!("protocol = 'raft'\nnodes = 3\nduration = '3s'\n{CLIENTS}\n{faults}"))
+    };
+    let run = "run s.toml --seed=0 --set=expect.bounds=lag<=20";
+    let (isolate, crash) = ("{ isolate = { node = 'n3', at = '1s' } }", "{ crash = { node = 'n3', at = '2900ms' } }");
+    text(&scenario(isolate), run, 1);
+    text(&scenario(&format!("{isolate}, {crash}")), run, 1);
+    // A member that has kept up until its crash does not lag.
+    text(&scenario("{ crash = { node = 'n3', at = '1s' } }"), run, 0);
+}
+
+#[test]
+fn many_undecided_seeds_meet_no_bound() {
+    let scenario = format!(
+        "protocol = 'raft'\nnodes = 3\nduration = '3s'\nseeds = '0..12'\n{CLIENTS}\n\
+         fault = [{{ crash = {{ node = 'all', every = ['1s', '3s'], for = '1s', max-down = 'any' }} }}]"
+    );
+    for bound in ["p99<=5s", "mean-latency<=5s", "p100<=5s", "succeeded>=90%"] {
+        let printed = text(&project("law-undecided", &scenario), &format!("run s.toml --set=expect.bounds={bound}"), 3);
+        assert_has(&printed, &["which ended"]);
+    }
+}
+
+#[test]
+fn writes_alone_test_no_consistency() {
+    let result = |clients: &str| {
+        let scenario =
+            format!("protocol = 'raft'\nnodes = 3\nduration = '2s'\nclients = {{ workload = 'register', {clients} }}");
+        check(&row(&project("law-writes", &scenario), "run s.toml --seed=0"), "linearizability")["result"].clone()
+    };
+    assert_eq!(result("script = ['c1 1s write k1 1']"), "not-checked");
+    assert_eq!(result("reads = 0"), "not-checked");
+    assert_eq!(result("script = ['c1 1s write k1 1', 'c1 1500ms read k1']"), "held");
+}

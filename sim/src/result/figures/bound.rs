@@ -25,7 +25,7 @@ pub enum Compliance {
 
 impl Figure {
     /// Returns whether the rest of a run could only have raised it.
-    pub fn only_grows(&self) -> bool {
+    fn only_grows(&self) -> bool {
         match self.unit() {
             Unit::Count => !["lag", "keys-stored"].contains(&self.name.as_str()),
             _ => ["startup", "failover", "outage", "rebalance", "stale-age", "catch-up", "p100"]
