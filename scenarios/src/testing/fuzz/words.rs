@@ -113,7 +113,7 @@ fn words_sampled() {
             // Every operation that a workload accepts can be written into a history.
             assert!((workload.read)(text).ok().is_none_or(|op| asked(&op.to_string()).is_some()), "{text}");
         }
-        assert!(answered(text).is_none_or(|value| value.to_string().len() <= text.len() + 3));
+        assert!(answered("read", text).is_none_or(|value| value.to_string().len() <= text.len() + 3));
     });
 }
 

@@ -126,10 +126,11 @@ fn call(op: &Op, ret: Option<&Ret>, as_model: bool) -> (String, Option<Json>, Js
             let ret = if let Some(Ret::Shipped(any::Ret::Lists(ret))) = ret { Some(ret) } else { None };
             return ("txn".to_owned(), None, steps(op, ret));
         }
-        Op::Shipped(_) => (
-            asked(&op.to_string()).expect("operations are read as they are shown"),
-            ret.map(|ret| answered(&ret.to_string()).expect("answers are read as they are shown")),
-        ),
+        Op::Shipped(_) => {
+            let asked = asked(&op.to_string()).expect("operations are read as they are shown");
+            let ret = ret.map(|ret| answered(&asked.f, &ret.to_string()).expect("answers are read as they are shown"));
+            (asked, ret)
+        }
         Op::Own(own) if as_model => {
             let key = AnyService::key(op);
             let value = match ret {

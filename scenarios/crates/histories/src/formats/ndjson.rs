@@ -50,8 +50,8 @@ pub(crate) struct Ndjson<'a> {
     objects: Box<dyn Records + 'a>,
     fast: FastPath,
     begun: bool,
-    /// In a trace: the operation that each client waits for. `None` for a history.
-    trace: Option<Map<String, String>>,
+    /// In a trace: the id and name of the operation that each client waits for. `None` for a history.
+    trace: Option<Map<String, (String, String)>>,
     /// In a trace: whether the operations belong to a user's own service. The header names the
     /// service then.
     own: bool,
@@ -233,7 +233,7 @@ fn traced(
     line: u64,
     object: &Object,
     own: bool,
-    waits: &mut Map<String, String>,
+    waits: &mut Map<String, (String, String)>,
     ready: &mut VecDeque<Item>,
 ) -> Result<(), Mistake> {
     let text = |name: &str| object.text(name);
@@ -255,9 +255,9 @@ fn traced(
         // `c1#7.2` is the second attempt at `c1#7`, of client `c1`.
         let operation = request.split('.').next().unwrap_or_default();
         let client = operation.split('#').next().unwrap_or_default();
-        if waits.get(&client.to_owned()).is_some_and(|waited| waited == operation) {
+        if let Some((_, f)) = waits.get(&client.to_owned()).filter(|(waited, _)| waited == operation) {
+            let value = if own { Some(own_word(ret)) } else { answered(f, ret) };
             waits.remove(&client.to_owned());
-            let value = if own { Some(own_word(ret)) } else { answered(ret) };
             push(client, Kind::Ok, None, None, value.ok_or_else(|| wrong(ret))?);
         }
     }
@@ -270,7 +270,7 @@ fn traced(
     if let (Some(client), Some(operation), Some(op)) = (text("client"), text("operation"), text("op")) {
         let op = if own { own_asked(op) } else { asked(op).ok_or_else(|| wrong(op))? };
         let Asked { f, key, value } = op;
-        waits.insert(client.to_owned(), operation.to_owned());
+        waits.insert(client.to_owned(), (operation.to_owned(), f.clone()));
         let key = Some(Value::Text(key)).filter(|key| *key != Value::Text(String::new()));
         push(client, Kind::Invoke, Some(f), key, value);
     }

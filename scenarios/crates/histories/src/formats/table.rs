@@ -242,7 +242,8 @@ impl Row<'_> {
             let asked = asked(written).unwrap_or_else(|| own_asked(written));
             let answer = self.cell(Column::Answer).unwrap_or_default();
             let key = (!asked.key.is_empty()).then_some(Value::Text(asked.key));
-            (Some(asked.f), key, asked.value, answered(answer).unwrap_or_else(|| own_word(answer)))
+            let answer = answered(&asked.f, answer).unwrap_or_else(|| own_word(answer));
+            (Some(asked.f), key, asked.value, answer)
         } else {
             // One column may have what was written and what was read.
             let answer = if self.header.has(Column::Answer) { Column::Answer } else { Column::Value };

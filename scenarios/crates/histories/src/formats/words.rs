@@ -47,9 +47,14 @@ pub(crate) fn own_word(text: &str) -> Value {
     number(text).filter(|read| read.to_string() == text).unwrap_or_else(|| Value::Text(text.to_owned()))
 }
 
-/// Parses a result as it is shown.
-pub fn answered(text: &str) -> Option<Value> {
+/// The operations for which nil is a finding: the object has no value, or no element.
+const READS: [&str; 5] = ["read", "get", "download", "list", "dequeue"];
+
+/// Parses the result of the operation `f` as it is shown. A read that is merely acknowledged has
+/// not found its object empty, so its `ok` stays a value, which no write explains.
+pub fn answered(f: &str, text: &str) -> Option<Value> {
     Some(match text {
+        "ok" if READS.contains(&f) => Value::Text(text.to_owned()),
         "ok" | "none" | "empty" => Value::Nil,
         "swapped" => Value::Bool(true),
         "differs" | "unchanged" => Value::Bool(false),
@@ -118,7 +123,7 @@ mod tests {
 
     #[test]
     fn answers_are_read_as_they_are_shown() {
-        let shown = |ret: &dyn ToString| answered(&ret.to_string()).expect("an answer").to_string();
+        let shown = |ret: &dyn ToString| answered("write", &ret.to_string()).expect("an answer").to_string();
         assert_eq!(shown(&register::Ret::Value(Some(7))), "7");
         assert_eq!(shown(&register::Ret::Value(None)), "nil");
         assert_eq!(shown(&kv::Ret::Done), "nil");
@@ -130,6 +135,15 @@ mod tests {
         assert_eq!(shown(&list::Ret::Length(3)), "3");
         assert_eq!(shown(&files::Ret::Names(Box::new(vec![1, 2]))), "[\"f1\" \"f2\"]");
         assert_eq!(shown(&files::Ret::Unchanged), "false");
-        assert_eq!(answered("rejected"), None);
+        assert_eq!(answered("write", "rejected"), None);
+    }
+
+    #[test]
+    fn an_acknowledged_read_has_not_found_nil() {
+        for op in ["read k1", "get k1", "read k1 f1 2", "download k1 f1", "list k1", "dequeue k1"] {
+            let f = asked(op).expect("an operation").f;
+            assert_eq!(answered(&f, "ok"), Some(Value::Text("ok".to_owned())), "{op}");
+            assert_eq!(answered(&f, "none"), Some(Value::Nil), "{op}");
+        }
     }
 }
