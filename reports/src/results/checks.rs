@@ -11,6 +11,7 @@ pub use shaketable_sim::result::Stage;
 use shaketable_sim::result::availability::Outage;
 use shaketable_sim::result::evidence::EvidenceCounts;
 
+use super::evidence::Evidence;
 use super::service::Configuration;
 use super::statistics::Statistics;
 use super::summary::{Notice, Side, Tested};
@@ -224,12 +225,17 @@ impl Checklist {
     }
 
     /// Returns the properties that a scenario has left unchecked, unless it has or expects a
-    /// violation.
+    /// violation, or a gap in its evidence names them.
     pub(crate) fn gaps(&self, tested: &Tested) -> Vec<String> {
         if tested.sought.is_some() || !tested.violations.is_empty() || tested.seeds.ran == 0 {
             return Vec::new();
         }
-        not_checked(self.of(tested), &tested.into())
+        let (runs, gaps) = (tested.into(), Evidence(&tested.coverage).gaps());
+        let is_named = |check: &&Check| match check.result(&runs) {
+            CheckResult::NotChecked(why) => gaps.iter().any(|gap| gap.remedy == why),
+            _ => false,
+        };
+        not_checked(&Vec::from_iter(self.of(tested).iter().filter(|check| !is_named(check)).cloned()), &runs)
     }
 
     /// Returns the field `checks` of a scenario.

@@ -4,13 +4,13 @@ use shaketable_sim::result::Coverage;
 
 use super::cells::labelled;
 use crate::results::checks::Checklist;
-use crate::results::evidence::Evidence;
+use crate::results::evidence::{Evidence, Gap};
 use crate::results::summary::Tested;
 use crate::text::brief::FEW;
 use crate::text::{Style, Tint, visible};
 
 /// Returns one line for the sum of all scenarios, and one for each gap. Of many scenarios, only the
-/// gaps that prevent a pass are shown.
+/// gaps that prevent a pass or leave a property unchecked are shown.
 pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
     let line = |tint: Tint, label: &str, text: &str| labelled(tint, label, text, style);
     let mut sum = Coverage::default();
@@ -21,7 +21,8 @@ pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
         for (tint, label, remark) in Evidence(coverage).remark_rows() {
             text += &line(tint, label, &format!("{place}{remark}"));
         }
-        for gap in Evidence(coverage).gaps().iter().filter(|gap| gap.effect.prevents_pass() || scenarios.len() <= FEW) {
+        let is_needed = |gap: &Gap| gap.effect.prevents_pass() || Evidence(coverage).leaves_properties_open(gap);
+        for gap in Evidence(coverage).gaps().iter().filter(|gap| is_needed(gap) || scenarios.len() <= FEW) {
             text += &line(Tint::Doubtful, "not tested", &format!("{place}{}", gap.text()));
         }
     }

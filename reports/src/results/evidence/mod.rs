@@ -79,6 +79,12 @@ impl Evidence<'_> {
         faults.into_iter().chain(others).chain(self.skipped_faults()).chain(self.exemptions()).collect()
     }
 
+    /// Returns whether a gap names the properties that it leaves unchecked. Reports then omit them
+    /// from their list of such properties.
+    pub(crate) fn leaves_properties_open(self, gap: &Gap) -> bool {
+        self.0.evidence.open.iter().any(|((_, why), _)| *why == gap.remedy)
+    }
+
     /// Returns the remarks other than gaps. They also apply if no run has passed.
     pub(crate) fn remarks(self) -> impl Iterator<Item = Remark> {
         let classes = [RemarkClass::Checked, RemarkClass::Review, RemarkClass::Advice, RemarkClass::Setup];
