@@ -339,3 +339,21 @@ fn lines_fit_a_narrow_terminal_and_lose_no_word() {
         assert_eq!(narrow.lines().find(|line| line.chars().count() > 64), None, "{args:?}");
     }
 }
+
+#[test]
+#[cfg(unix)]
+fn a_file_name_sends_no_command_to_the_terminal() {
+    let directory = folder("escapes");
+    let name = "a\x1b[2J\x1b[35m.toml";
+    file(&directory, name, "protocol = 'raft'\nnodes = 1\nduration = '500ms'\nseeds = '0..1'");
+    let output = |args: &[&str]| {
+        let output = command(args).current_dir(&directory).output().expect("it runs");
+        String::from_utf8([output.stdout, output.stderr].concat()).expect("text")
+    };
+    for args in [&["run", name][..], &["replay", name, "--seed=0"], &["check", name], &["list", "scenarios", "."]] {
+        let text = output(args);
+        assert!(text.contains("[2J") && !text.contains('\x1b'), "{args:?}: {text:?}");
+    }
+    let coloured = output(&["run", name, "--color=always"]);
+    assert!(coloured.contains("\x1b[32mpass") && !coloured.contains("\x1b[2J"), "{coloured:?}");
+}

@@ -1,11 +1,11 @@
 //! Recommends the release build when a command of an unoptimized binary turns out to be long.
 
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 use std::{iter, thread};
 
 use super::{os, state};
-use crate::output::terminal::tell;
+use crate::output::streams;
 
 /// The CPU time of a long command. Time spent waiting for input or for simulated programs does not
 /// count, because optimization would not shorten it.
@@ -26,7 +26,8 @@ pub(crate) fn note_if_long() {
             os::cpu_time().unwrap_or_else(|| state::STARTED.elapsed())
         });
         if let Some(note) = note_after(readings, io::stderr().is_terminal()) {
-            tell(&note);
+            // `tell` would spell out the code that erases the line.
+            let _ = streams::stderr().write_all(note.as_bytes());
         }
     };
     // The note is only advice, so a command that cannot start the thread goes on without it.

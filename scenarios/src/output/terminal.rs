@@ -1,8 +1,10 @@
 //! Writes results to stdout and everything else to stderr, with the terminal's colours and width.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::env;
 use std::io::{self, ErrorKind, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use clap::ValueEnum;
@@ -24,6 +26,9 @@ pub(crate) enum When {
 pub(crate) const NARROWEST: u16 = 20;
 pub(crate) const WIDEST: u16 = 1_000;
 
+/// Whether the command has chosen colours for some output.
+static HAS_COLOURS: AtomicBool = AtomicBool::new(false);
+
 /// Returns whether to write colours to stdout.
 pub(crate) fn stdout_style(when: When) -> Style {
     style(when, streams::stdout_is_terminal())
@@ -37,11 +42,23 @@ pub(crate) fn stderr_style(when: When) -> Style {
 fn style(when: When, terminal: bool) -> Style {
     let set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
     let dumb = || env::var_os("TERM").is_some_and(|term| term == "dumb");
-    match when {
+    let style = match when {
         When::Always => Style::Color,
         When::Auto if terminal && !set("NO_COLOR") && !dumb() => Style::Color,
         When::Auto | When::Never => Style::Plain,
-    }
+    };
+    HAS_COLOURS.fetch_or(style == Style::Color, Ordering::Relaxed);
+    style
+}
+
+/// Spells out each escape character, unless it only selects a colour. Messages quote file names and
+/// other input, which must not send commands to the terminal.
+fn without_commands(text: &str, has_colours: bool) -> Cow<'_, str> {
+    let Some((first, rest)) = text.split_once('\x1b') else { return text.into() };
+    let is_colour = |code: &str| code.trim_start_matches(|it: char| it.is_ascii_digit() || it == ';').starts_with('m');
+    let escape =
+        |after: &str| if has_colours && after.strip_prefix('[').is_some_and(is_colour) { "\x1b" } else { r"\u{1b}" };
+    [first].into_iter().chain(rest.split('\x1b').flat_map(|after| [escape(after), after])).collect()
 }
 
 /// Returns the width of stdout, if it has one. As POSIX has it, `COLUMNS` overrides the terminal if
@@ -63,12 +80,13 @@ pub(crate) fn columns(asked: Option<u16>) -> usize {
 /// # Errors
 /// If stdout cannot be written to.
 pub(crate) fn print(text: &str) -> io::Result<()> {
-    let mut out = streams::stdout();
+    let (mut out, text) = (streams::stdout(), without_commands(text, HAS_COLOURS.load(Ordering::Relaxed)));
     unless_closed(out.write_all(text.as_bytes()).and_then(|()| out.flush()))
 }
 
 /// Writes to stderr, if that is possible.
 pub(crate) fn tell(text: &str) {
+    let text = without_commands(text, HAS_COLOURS.load(Ordering::Relaxed));
     // There is nowhere left to report an error.
     let _ = streams::stderr().write_all(text.as_bytes());
 }
