@@ -45,6 +45,8 @@ fn look_up(name: &str, all: &[Meaning]) -> Result<String, String> {
         text if !text.is_empty() => Ok(text),
         _ => {
             let names = all.iter().flat_map(|meaning| meaning.names.iter().map(String::as_str));
+            // A symbol of a figure is one edit away from any short name.
+            let names = names.filter(|name| name.chars().count() > 1);
             Err(match nearest(bare, names) {
                 Some(near) => format!("unknown name `{bare}`; did you mean `{near}`?"),
                 None => format!("unknown name `{bare}`; `{}` shows the lists of names", command("list --help")),
@@ -54,7 +56,7 @@ fn look_up(name: &str, all: &[Meaning]) -> Result<String, String> {
 }
 
 /// Reports print some names in capitals, and JSON has hyphens where text has spaces.
-fn matches(meaning: &Meaning, name: &str) -> bool {
+pub(super) fn matches(meaning: &Meaning, name: &str) -> bool {
     let normal = |byte: u8| if byte == b' ' { b'-' } else { byte.to_ascii_lowercase() };
     meaning
         .names

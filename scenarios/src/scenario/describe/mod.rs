@@ -16,6 +16,9 @@ mod layout;
 #[cfg(all(feature = "protocols", feature = "programs"))]
 #[cfg(test)]
 pub(crate) mod markdown;
+#[cfg(all(feature = "protocols", feature = "programs"))]
+#[cfg(test)]
+mod printed_words;
 mod texts;
 
 pub(crate) use explain::explain;

@@ -13,6 +13,7 @@
 /// Each file with its page in the generated reference. A file without a page only adds paragraphs.
 const FILES: &[(Option<&str>, &str)] = &[
     (Some("results"), include_str!("results.txt")),
+    (Some("results"), include_str!("marks.txt")),
     (Some("results"), include_str!("../reported.txt")),
     (Some("results"), include_str!("violations.txt")),
     (Some("trace"), include_str!("trace.txt")),
