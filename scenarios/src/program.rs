@@ -9,8 +9,7 @@ use std::process::ExitCode;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc;
 
-use clap::builder::Resettable;
-use clap::{Arg, Command, CommandFactory, FromArgMatches};
+use clap::{CommandFactory, FromArgMatches};
 use libtest_mimic::{Arguments, FormatSetting, Trial};
 use shaketable_histories::models;
 use shaketable_reports::{Exit, Style, call_program, limit_width};
@@ -21,7 +20,7 @@ use shaketable_sim::protocol::ProtocolType;
 
 use crate::cases::case_format;
 use crate::ci::{Options, ci};
-use crate::commands::dispatch::{Cli, dispatch, grouped_command, restarts, without_maelstrom_help};
+use crate::commands::dispatch::{Cli, dispatch, grouped_command, parse, restarts, without_maelstrom_help};
 use crate::debug::logs;
 use crate::execution::parallel::threads;
 use crate::execution::probe::serve_if_probe;
@@ -193,8 +192,8 @@ impl Program {
         let name: &'static str = called.leak();
         call_program(name.to_owned());
         terminal::width().into_iter().for_each(limit_width);
-        let command = without_maelstrom_help(grouped_command(), &words);
-        let matches = without_empty_variables(command).name(name).bin_name(name).try_get_matches_from(&words);
+        let command = || without_maelstrom_help(grouped_command(), &words).name(name).bin_name(name);
+        let matches = parse(&command, &words);
         let matches = matches.unwrap_or_else(|error| crate::cli::hints::improve(error, &words).exit());
         let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         let supervised = || guard::supervise(restarts(&cli.command)?, cli.look.quiet);
@@ -289,12 +288,4 @@ fn check_scenario(file: &Path, tables: Tables) -> Result<String, String> {
     }
     let omissions = done.own.iter().flat_map(|examined| checklist.omissions(&examined.tested));
     Ok(omissions.map(|line| format!("note: {}: {line}\n", name(file))).collect())
-}
-
-/// Treats environment variables that are empty as if they were not set.
-fn without_empty_variables(command: Command) -> Command {
-    let is_empty = |arg: &Arg| arg.get_env().and_then(env::var_os).is_some_and(|value| value.is_empty());
-    let names: Vec<String> = command.get_subcommands().map(|command| command.get_name().to_owned()).collect();
-    let set = command.mut_args(|arg| if is_empty(&arg) { arg.env(Resettable::Reset) } else { arg });
-    names.into_iter().fold(set, |command, name| command.mut_subcommand(name, without_empty_variables))
 }

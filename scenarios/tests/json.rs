@@ -46,6 +46,8 @@ fn commands_that_also_print_text_have_their_results_in_json() {
 
     let replayed = run(&format!("replay {case}"));
     assert_eq!((&replayed["result"], &replayed["exit"]), (&json!("still-fails"), &json!(1)));
+    let step = command(&["replay", case, "--step=1"]).current_dir(&directory).env("SHAKETABLE_FORMAT", "json").output();
+    assert_eq!(String::from_utf8_lossy(&step.expect("it runs").stderr), "", "a step has only text");
     let compared = run(&format!("diff {case} --reference"));
     assert_eq!((&compared["identical"], &compared["runs"][0]["signature"]), (&json!(false), &replayed["signature"]));
     assert_eq!(compared["runs"][1]["signature"], Value::Null);

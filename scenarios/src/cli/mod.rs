@@ -18,7 +18,7 @@ pub(crate) mod shard;
 use number::number_in;
 pub(crate) use search::Search;
 
-/// Display options, which every command has.
+/// Display options, which every command accepts.
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Display")]
 pub(crate) struct Look {

@@ -19,6 +19,7 @@ pub(crate) enum Show {
     Bar,
     /// Print a line about every ten seconds
     Counter,
+    /// Show no progress
     None,
 }
 

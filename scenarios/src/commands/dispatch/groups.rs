@@ -2,11 +2,11 @@
 
 use std::ffi::OsString;
 
-use clap::{Arg, Command, CommandFactory};
+use clap::{Arg, Command};
 use shaketable_reports::columns::{padded, wrap};
 use shaketable_reports::line_width;
 
-use super::Cli;
+use super::command_line;
 
 /// Each heading with its commands. Commands that this build lacks are skipped.
 const GROUPS: [(&str, &[&str]); 4] = [
@@ -24,7 +24,7 @@ const NAMES: usize = 13;
 
 /// Returns the command line with the grouped help.
 pub(crate) fn grouped_command() -> Command {
-    let command = Cli::command();
+    let command = command_line();
     let (heading, literal) = (command.get_styles().get_header(), command.get_styles().get_literal());
     let next_line = format!("\n  {}", padded("", NAMES));
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
@@ -68,6 +68,7 @@ fn about(command: &Command, name: &str) -> Option<String> {
 mod tests {
     use clap::Parser;
 
+    use super::super::Cli;
     use super::*;
 
     #[test]
@@ -86,7 +87,7 @@ mod tests {
     #[test]
     #[cfg(all(feature = "protocols", feature = "programs"))]
     fn groups_name_only_existing_commands() {
-        let command = Cli::command();
+        let command = command_line();
         for name in GROUPS.iter().flat_map(|(_, names)| *names) {
             assert!(about(&command, name).is_some(), "{name}");
         }

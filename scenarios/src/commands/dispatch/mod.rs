@@ -2,7 +2,7 @@
 
 use std::io;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use shaketable_reports::Exit;
 
 use super::{
@@ -26,12 +26,15 @@ mod groups;
 mod maelstrom;
 #[cfg(feature = "programs")]
 mod maelstrom_scenario;
+mod options;
 mod outputs;
 #[cfg(all(feature = "protocols", feature = "programs"))]
 #[cfg(test)]
 mod reference;
 
 pub(crate) use groups::{grouped_command, without_maelstrom_help};
+use options::command_line;
+pub(crate) use options::parse;
 
 /// Deterministic simulation testing for distributed systems
 #[derive(Parser, Debug)]
@@ -39,20 +42,21 @@ pub(crate) use groups::{grouped_command, without_maelstrom_help};
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) look: Look,
-    /// Memory for snapshots of programs; 0 disables them [default: 1/4 of RAM, at most 4GiB]
+    /// Use at most this much memory for snapshots, which let runs skip the start-up; 0
+    /// disables them [default: a quarter of the RAM, up to 4GiB]
     #[cfg(feature = "programs")]
     #[arg(long, global = true, env = "SHAKETABLE_SNAPSHOT_MEMORY", value_parser = parse_memory)]
-    #[arg(value_name = "SIZE", help_heading = "Programs", hide_short_help = true)]
+    #[arg(value_name = "SIZE", help_heading = "Programs")]
     snapshot_memory: Option<u64>,
-    /// Keep the payloads of programs' packets out of pages, traces and reports [default: if `CI` is
-    /// set]
+    /// Keep the payloads of programs' packets out of pages, traces and reports [default: only if
+    /// the variable `CI` is set]
     #[cfg(feature = "programs")]
-    #[arg(long, global = true, env = "SHAKETABLE_NO_PAYLOADS", help_heading = "Programs", hide_short_help = true)]
+    #[arg(long, global = true, env = "SHAKETABLE_NO_PAYLOADS", help_heading = "Programs")]
     #[arg(action = clap::ArgAction::SetTrue, value_parser = clap::builder::FalseyValueParser::new())]
     no_payloads: bool,
-    /// Include the payloads of programs' packets even if `CI` is set
+    /// Include the payloads of programs' packets even if the variable `CI` is set
     #[cfg(feature = "programs")]
-    #[arg(long, global = true, env = "SHAKETABLE_PAYLOADS", help_heading = "Programs", hide_short_help = true)]
+    #[arg(long, global = true, env = "SHAKETABLE_PAYLOADS", help_heading = "Programs")]
     #[arg(action = clap::ArgAction::SetTrue, value_parser = clap::builder::FalseyValueParser::new())]
     payloads: bool,
     #[command(subcommand)]
@@ -72,14 +76,14 @@ impl Cli {
 const EXIT_CODES: &str = "\
 Exit codes:
     0  all results are as expected
-    1  an unexpected violation, or an expected violation that did not occur
-    2  invalid arguments or an invalid input file
-    3  inconclusive: a budget ran out, a quorum was still catching up, or a program cannot be simulated
-    4  nothing tested: a pass lacks its evidence, or the faults exceeded the fault model
+    1  an unexpected violation occurred, or an expected one did not
+    2  the arguments or an input file are invalid
+    3  inconclusive: a budget ran out, a bound is undecided, or a program cannot be simulated
+    4  nothing tested: no check could have failed, or the faults exceeded the fault model
     5  a run was nondeterministic, or a replay diverged from the recording
-   70  internal error
+   70  Shaketable had an internal error
    75  `shrink` or `blame` ran out of budget; `shrink` resumes if you run it again
-  130  interrupted";
+  130  the command was interrupted";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -122,7 +126,7 @@ pub(crate) enum Command {
     /// `dot` diagrams of a failing run show only the events that led to the violation.
     Trace(trace::Trace),
     #[cfg(feature = "programs")]
-    /// Stop a run of programs at any moment to run a command or gdb, or to export files and packets
+    /// Stop a run of programs to run a command or gdb, or to export files and packets
     Inspect(inspect::Inspect),
     /// Export a run's metrics for Prometheus, or generate a test for your alert rules
     Metrics(metrics::MetricsArgs),
@@ -133,7 +137,7 @@ pub(crate) enum Command {
     Diff(diff::Diff),
     /// Shrink a failing run to a small counterexample
     Shrink(shrink::Shrink),
-    /// Run the regression cases, the seeds of each scenario, and then fresh seeds, as a job of CI
+    /// Run the regression cases, each scenario's seeds, and then fresh seeds in CI
     Ci(ci::CiArgs),
     /// Check a recorded history of any system for linearizability
     ///
@@ -159,7 +163,7 @@ pub(crate) enum Command {
     Blame(blame::Blame),
     /// List scenarios, protocols, planted bugs, faults, checks, workloads or models
     List(list::List),
-    /// Explain a word of a report, or a protocol, bug, property, fault, workload, key or limit
+    /// Explain a word of a report, a protocol, a bug, a fault, a key or a limit
     Explain {
         /// Explain this name, such as `crash`, `raft/forgets-vote` or `nothing tested`
         #[arg(required = true)]
@@ -259,11 +263,11 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         Command::Schema { program, .. } => schema::schema(&tables, *program),
         #[cfg(feature = "protocols")]
         Command::Completions { man_pages: Some(directory), .. }
-            if !completions::man_pages(Cli::command(), directory) =>
+            if !completions::man_pages(command_line(), directory) =>
         {
             Ok(Exit::Usage)
         }
-        Command::Completions { shell, format, .. } => completions::completions(*shell, *format, Cli::command()),
+        Command::Completions { shell, format, .. } => completions::completions(*shell, *format, command_line()),
     };
     done.unwrap_or_else(|error: io::Error| {
         tell(&format!("error: cannot write: {error}\n"));
@@ -322,7 +326,7 @@ mod tests {
 
     #[test]
     fn the_command_line_contradicts_itself_nowhere() {
-        Cli::command().debug_assert();
+        command_line().debug_assert();
     }
 
     #[test]

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{env, fs};
 
-use clap::{Arg, Command, CommandFactory};
+use clap::{Arg, Command};
 
-use super::{Cli, EXIT_CODES};
+use super::{EXIT_CODES, command_line};
 use crate::scenario::describe::markdown::{self, Examples, Pages, escape, sentence};
 use crate::scenario::tables::Tables;
 
@@ -67,10 +67,8 @@ fn description(option: &Arg) -> String {
     text
 }
 
-fn options(command: &Command, are_global: bool) -> impl Iterator<Item = &Arg> {
-    command
-        .get_arguments()
-        .filter(move |it| !it.is_hide_set() && it.get_id() != "help" && it.is_global_set() == are_global)
+fn options(command: &Command) -> impl Iterator<Item = &Arg> {
+    command.get_arguments().filter(|it| !it.is_hide_set() && it.get_id() != "help")
 }
 
 fn list_item(option: &Arg) -> String {
@@ -102,8 +100,7 @@ fn subcommands<'a>(parent: &'a Command, prefix: &str) -> Vec<(String, &'a Comman
 /// Writes the options that several commands have, and returns the link to each by its list item.
 fn write_shared_options(pages: &mut Pages, commands: &[(String, &Command)]) -> BTreeMap<String, String> {
     pages.heading(2, "Shared options", "");
-    let all =
-        commands.iter().flat_map(|(name, command)| options(command, false).map(move |it| (name, it, list_item(it))));
+    let all = commands.iter().flat_map(|(name, command)| options(command).map(move |it| (name, it, list_item(it))));
     let (all, mut links) = (Vec::from_iter(all), BTreeMap::new());
     for (command, option, item) in &all {
         let is_shared = all.iter().filter(|(.., other)| other == item).count() > 1;
@@ -117,7 +114,7 @@ fn write_shared_options(pages: &mut Pages, commands: &[(String, &Command)]) -> B
 }
 
 fn write_commands(pages: &mut Pages, examples: &Examples) {
-    let mut program = Cli::command();
+    let mut program = command_line();
     program.build();
     let commands = subcommands(&program, "");
     // The shared options end the page, but the commands need their links first.
@@ -136,8 +133,7 @@ fn write_commands(pages: &mut Pages, examples: &Examples) {
         if !command.has_subcommands() {
             pages.paragraph(&format!("```sh\n{}\n```", examples.commands(name)));
         }
-        let (common, own): (Vec<_>, Vec<_>) =
-            options(command, false).map(list_item).partition(|it| shared.contains_key(it));
+        let (common, own): (Vec<_>, Vec<_>) = options(command).map(list_item).partition(|it| shared.contains_key(it));
         own.iter().for_each(|item| write_option(pages, item));
         if !common.is_empty() {
             let links = Vec::from_iter(common.iter().map(|item| shared[item].as_str()));
@@ -145,8 +141,6 @@ fn write_commands(pages: &mut Pages, examples: &Examples) {
         }
         command.get_after_help().into_iter().for_each(|help| pages.paragraph(&format!("```text\n{help}\n```")));
     }
-    pages.heading(2, "Options of all commands", "");
-    options(&program, true).for_each(|option| pages.paragraph(&list_item(option)));
     write_shared_options(pages, &commands);
 }
 
