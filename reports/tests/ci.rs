@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use insta::assert_snapshot;
 use roxmltree::{Document as XmlDocument, Node, ParsingOptions};
 use shaketable_reports::{
-    About, Case, Checklist, Ci, CutShort, Examined, Example, Expects, Faithful, Found, Fresh, Nondeterminism, Notice,
-    Outcome, Pace, Past, Property, Regressions, Replayed, Seeds, Side, Sought, SplitPoint, Style, Tested, Unmet,
-    ci_github,
+    About, Case, Check, Checklist, Ci, CutShort, Examined, Example, Expects, Faithful, Found, Fresh, Nondeterminism,
+    Notice, Outcome, Pace, Past, Property, Regressions, Replayed, Seeds, Side, Sought, SplitPoint, Stage, Style,
+    Tested, Unmet, ci_github,
 };
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::Verdict;
 use shaketable_sim::result::Coverage;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 fn tested(name: &str) -> Tested {
     let coverage = Coverage { completed_ops: 900, events: 48_123, faults: 8, faults_acted: 7, ..Coverage::default() };
@@ -429,4 +430,15 @@ fn rounds_of_fresh_seeds_add_up_and_keep_the_shortest_failure() {
     assert_eq!((joined.outcome, joined.seeds), (Outcome::Violated, Seeds { first: 0, asked: 67, ran: 67 }));
     assert_eq!((joined.violations[0].seeds, joined.violations[0].example.events), (6, 70));
     assert_eq!(joined.coverage.completed_ops, 4 * 900);
+}
+
+#[test]
+fn a_gap_that_leaves_a_property_unchecked_is_listed_once() {
+    let (mut tested, name, remedy) = (tested("own"), "invariant/same-state", "declare the state");
+    tested.coverage.evidence.passed = 200;
+    *tested.coverage.evidence.open.of((name.to_owned(), remedy.to_owned())) = 200;
+    Remark::new(RemarkClass::Gap, "undeclared", name, remedy).add_to(&mut tested.coverage);
+    let check = Check { name: name.to_owned(), stage: Stage::Event, skipped: None };
+    let lines = Checklist::from_iter([(tested.name.clone(), vec![check])]).omissions(&tested);
+    assert_eq!(lines.iter().filter(|line| line.contains(remedy)).count(), 1, "{lines:?}");
 }
