@@ -61,6 +61,21 @@ fn page_introduction(page: &str) -> Option<&'static str> {
              a heading in capitals, such as `NAME`, stands for a name that you choose. Each example is an excerpt \
              from a scenario."
         }
+        "program-search" => {
+            "This page describes how hunts search programs for bugs, how a fix is verified, and what the reports of \
+             both contain."
+        }
+        "test-commands" => {
+            "This page describes how Shaketable runs your own tests, which `[program.test]` names. `setup` prepares \
+             the tests, `during` runs while faults are injected, and `after` runs after the heal. `within` is the \
+             time limit of `during` and `after`, and counts from the heal."
+        }
+        "compose" => "This page describes how Shaketable reads Compose files and images, and how it runs containers.",
+        "linux" => {
+            "A simulated machine behaves like Linux 6.1, except as this page describes. A machine either has the \
+             files of a container image, or sees the files of the host. Where a feature is said to end the run, the \
+             result of that run is inconclusive."
+        }
         _ => return None,
     })
 }
