@@ -75,17 +75,6 @@ fn list_item(option: &Arg) -> String {
     format!("- {}: {}", forms(option), description(option).replace('\n', "\n  ").replace("\n  \n", "\n\n"))
 }
 
-/// Writes an option. A list of values that an earlier one has too becomes a link.
-fn write_option(pages: &mut Pages, text: &str) {
-    let list = ["\n\n- ", "\n\n  - "].iter().find_map(|start| text.find(start));
-    let (help, values) = text.split_at(list.unwrap_or(text.len()));
-    let key = Vec::from_iter(values.split_whitespace()).join(" ");
-    match pages.once(&key) {
-        once if once == key => pages.paragraph(text),
-        link => pages.paragraph(&format!("{help} Values {link}.")),
-    }
-}
-
 /// Returns the visible commands below `parent`, each with its full name.
 fn subcommands<'a>(parent: &'a Command, prefix: &str) -> Vec<(String, &'a Command)> {
     let mut all = Vec::new();
@@ -106,7 +95,7 @@ fn write_shared_options(pages: &mut Pages, commands: &[(String, &Command)]) -> B
         let is_shared = all.iter().filter(|(.., other)| other == item).count() > 1;
         if let (Some(long), true) = (option.get_long(), is_shared && !links.contains_key(item)) {
             let target = pages.heading(3, &format!("`--{long}`"), command);
-            write_option(pages, &format!("{}: {}", forms(option), description(option)));
+            pages.paragraph(&format!("{}: {}", forms(option), description(option)));
             links.insert(item.clone(), format!("[`--{long}`]({target})"));
         }
     }
@@ -134,7 +123,7 @@ fn write_commands(pages: &mut Pages, examples: &Examples) {
             pages.paragraph(&format!("```sh\n{}\n```", examples.commands(name)));
         }
         let (common, own): (Vec<_>, Vec<_>) = options(command).map(list_item).partition(|it| shared.contains_key(it));
-        own.iter().for_each(|item| write_option(pages, item));
+        own.iter().for_each(|item| pages.paragraph(item));
         if !common.is_empty() {
             let links = Vec::from_iter(common.iter().map(|item| shared[item].as_str()));
             pages.paragraph(&format!("Shared options: {}.", links.join(", ")));

@@ -63,8 +63,6 @@ pub(super) enum Block {
 #[cfg_attr(not(test), expect(dead_code, reason = "a test generates the reference"))]
 pub(super) enum Listing {
     Full,
-    NamesOnly,
-    Omitted,
     /// As links to the entries on `page` whose headings are `prefix` and the name.
     Links {
         page: &'static str,
@@ -187,11 +185,11 @@ impl Catalog {
             .list("Properties", PROPERTIES, &mut protocol.properties.iter().map(|it| (it.name, it.doc)))
             .list(
                 "Coverage points (milestones)",
-                Listing::NamesOnly,
+                Listing::Full,
                 &mut protocol.milestones.iter().map(|it| (it.name, it.doc)),
             )
             .list("Protocol-specific targets", Listing::Full, &mut targets.clone())
-            .list("Planted bugs", Listing::Omitted, &mut protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
+            .list("Planted bugs", Listing::Full, &mut protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
 
         for bug in &protocol.bugs {
             let full = format!("{name}/{}", bug.name);

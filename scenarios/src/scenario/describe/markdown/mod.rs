@@ -149,7 +149,7 @@ impl Writer<'_> {
                 let items = Vec::from_iter(rows.iter().map(|(name, _)| item(name)));
                 self.pages.paragraph(&format!("{}: {}.", escape(title), items.join(", ")));
             }
-            Block::Names { title, rows, .. } => {
+            Block::Names { title, rows, listing: Listing::Full } => {
                 self.pages.paragraph(&format!("{}:", escape(title)));
                 rows.iter().for_each(|(name, doc)| self.item(name, doc));
             }

@@ -37,11 +37,6 @@ impl Pages {
         self.paragraph(&format!("```{language}\n{text}\n```"));
     }
 
-    /// Returns `text`. Each entry is complete, and refers to no other for a part of its text.
-    pub(crate) fn once(&mut self, text: &str) -> String {
-        text.to_owned()
-    }
-
     /// Adds a heading, and returns the target for links to it. If the page already has its anchor,
     /// the heading also names its `owner`, because renderers would number it instead.
     pub(crate) fn heading(&mut self, level: usize, text: &str, owner: &str) -> String {
