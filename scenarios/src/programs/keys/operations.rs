@@ -35,9 +35,17 @@ pub(crate) static SETTINGS: &[Param] = &[
     END,
     REJECTED,
     VALUE_SIZE,
-    optional("agree", Shape::Flag, "read each set at every replica in the end, and compare the results"),
-    optional("visible-within", Shape::Span, "the time for which reads may miss an acknowledged element"),
-    optional("durable-within", Shape::Span, "the time for which a fault may undo an acknowledged addition"),
+    optional("agree", Shape::Flag, "at the end of the run, read each set at every replica, and require equal results"),
+    optional(
+        "visible-within",
+        Shape::Span,
+        "the time after its acknowledgement for which reads may still miss an element of a set",
+    ),
+    optional(
+        "durable-within",
+        Shape::Span,
+        "the time after its acknowledgement for which a fault may still lose an element of a set",
+    ),
 ];
 
 /// The keys of a step. An operation is a step, or a list of steps.
@@ -55,13 +63,17 @@ pub(crate) static STEP: &[Param] = &[
     optional("ok", Shape::Text, "the condition for success; by default a status of 2xx, or exit code 0"),
     optional("until", Shape::Text, "the step is repeated until this condition holds"),
     REJECTED,
-    optional("absent", Shape::Text, "the condition for a key without a value"),
-    optional("declined", Shape::Text, "the condition for the result `false` of `cas`, `acquire` or `release`"),
-    optional("save", OPEN, "selectors, by the name of the placeholder that later steps use"),
+    optional("absent", Shape::Text, "the condition that means that the key has no value"),
+    optional("declined", Shape::Text, "the condition under which `cas`, `acquire` or `release` returns `false`"),
+    optional("save", OPEN, "selectors whose results later steps can use as placeholders, by the placeholder's name"),
     optional("value", Shape::Text, "the selector of the result; by default the whole response"),
     optional("each", Shape::Text, "the selector of each element of the result"),
     optional("decode", Shape::Choice(&[("base64", "Base64 with padding")]), "the encoding of the result"),
-    optional("parts", Shape::Table(PARTS), "the texts that make up {parts} in `txn`"),
+    optional(
+        "parts",
+        Shape::Table(PARTS),
+        "in the operation `txn`, the texts from which the placeholder {parts} is built, one for each step",
+    ),
 ];
 
 static PARTS: &[Param] = &[
