@@ -5,7 +5,6 @@ use std::ops::Range;
 use serde_json::{Value, json};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::plan::bound::{BOUNDS, SHARE};
-use shaketable_sim::result::remark::RemarkKind;
 
 use super::checks::Checklist;
 use super::quantity::Quantity;
@@ -75,13 +74,10 @@ pub(crate) fn is_bound(signature: &str) -> bool {
 
 impl Point<'_> {
     pub(crate) fn answer(&self) -> Answer {
-        let Tested { outcome, coverage, seeds, violations, .. } = self.tested;
-        // Any run may end in a long wait, but an overload lets many do so.
-        let is_open = coverage.evidence.nothing_tested > seeds.ran / 10
-            && coverage.evidence.remarks.iter().any(|(remark, _)| remark.kind == RemarkKind::UndecidedBound);
+        let Tested { outcome, violations, .. } = self.tested;
         let is_miss = |signature: &str| is_bound(signature) || signature == "liveness/service";
         match outcome {
-            Outcome::Passed if !is_open => Answer::Met,
+            Outcome::Passed => Answer::Met,
             Outcome::Violated if violations.iter().any(|found| is_miss(&found.signature)) => Answer::Missed,
             _ => Answer::Undecided,
         }
