@@ -65,6 +65,12 @@ fn faults_reports_and_cases_name_the_members() {
 }
 
 #[test]
+fn two_leaders_of_one_epoch_are_both_named() {
+    let report = cluster("leaders", COMPOSE, "echo leader 1").run(&scenario(CONSENSUS), 1);
+    assert_has(&report, &["invariant/election-safety", "earlier, east was elected leader"]);
+}
+
+#[test]
 fn a_replica_must_catch_up_and_must_not_complete() {
     let behind = cluster("behind", COMPOSE, &format!("{MEMBER}\n[ $(hostname) = north ] || echo applied 2 b"));
     assert_has(&behind.run(&scenario(CONSENSUS), 1), &["liveness/catch-up", "north"]);
