@@ -8,6 +8,7 @@ pub(crate) mod files;
 pub(crate) mod history_files;
 pub(crate) mod load;
 pub(crate) mod origin;
+mod recorded_keys;
 pub(crate) mod render;
 pub(crate) mod schema;
 pub(crate) mod strategy;
