@@ -10,7 +10,7 @@ use shaketable_sim::check::{Verdict, Violation};
 use shaketable_sim::result::Checkpoint;
 
 fn report(replay: &Replayed) -> String {
-    replayed(replay, None, &RunSummary::new(None, None), true, Style::Plain)
+    replayed(replay, None, &RunSummary::default(), true, Style::Plain)
 }
 
 fn violation(property: &str) -> Verdict {

@@ -1,6 +1,7 @@
 //! The contents of messages, records and log lines, short enough for a row.
 
 use serde_json::{Map, Value};
+use shaketable_sim::trace::json;
 
 pub(crate) use super::shorten::cut;
 
@@ -22,17 +23,24 @@ pub(crate) fn body(message: &Value, longest: usize) -> String {
     if let Some(says) = message["says"].as_str() {
         return cut(says, longest);
     }
+    of_message(message["msg"].as_str().unwrap_or_default(), Some(&message["body"].to_string()), longest)
+}
+
+/// The same, from the name of a message and the compact JSON of its body.
+pub(crate) fn of_message(name: &str, body: Option<&str>, longest: usize) -> String {
+    let body = body.unwrap_or("null");
     // The envelope of a consensus adapter only repeats the name and the term.
-    if let (Some(content), Some(_)) = (message["body"]["content"].as_str(), message["body"].get("talk")) {
-        return cut(content, longest);
+    if json::contains(body, "\"talk\":")
+        && let (Some(content), Some(_)) = (json::get(body, "content").and_then(json::string), json::get(body, "talk"))
+    {
+        return cut(&content, longest);
     }
-    let name = message["msg"].as_str().unwrap_or_default().split('/').next().unwrap_or_default();
-    cut(&compact(&message["body"], name), longest)
+    cut(&compact(body, name.split('/').next().unwrap_or_default()), longest)
 }
 
 /// A record with its type, in at most `longest` characters.
 pub(crate) fn record(record: &Value, longest: usize) -> String {
-    cut(&compact(record, ""), longest)
+    cut(&compact(&record.to_string(), ""), longest)
 }
 
 /// Rewrites a line of a node that hosts replication groups. The trace counts groups from 0, but
@@ -106,50 +114,93 @@ fn group_timer(timer: &str, several: bool) -> Option<String> {
 }
 
 /// JSON without punctuation, and without the keys and values that repeat the message's `name`.
-fn compact(value: &Value, name: &str) -> String {
-    let repeats = |word: &str| !name.is_empty() && word.replace('-', "").eq_ignore_ascii_case(name);
-    match value {
-        Value::Null if name.is_empty() => "none".to_owned(),
-        Value::Null => String::new(),
-        Value::String(text) if repeats(text) => String::new(),
-        Value::String(text) => without_framing(text).to_owned(),
-        Value::Array(items) => {
-            let item = |item: &Value| match item.as_object() {
-                Some(fields) if fields.len() > 1 && items.len() > 1 => format!("({})", compact(item, "")),
-                _ => compact(item, ""),
-            };
-            format!("[{}]", items.iter().map(item).collect::<Vec<_>>().join(", "))
-        }
-        Value::Object(fields) => {
-            if let Some(pair) = pair(value) {
-                return pair;
+fn compact(value: &str, name: &str) -> String {
+    let mut text = String::with_capacity(value.len());
+    add_compact(value, name, &mut text);
+    text
+}
+
+fn add_compact(value: &str, name: &str, out: &mut String) {
+    match value.as_bytes().first() {
+        Some(b'n') => *out += if name.is_empty() { "none" } else { "" },
+        Some(b'"') => match json::string(value).unwrap_or_default() {
+            text if repeats(&text, name) => {}
+            text => *out += without_framing(&text),
+        },
+        Some(b'[') => {
+            let items = Vec::from_iter(json::items(value));
+            out.push('[');
+            for (index, item) in items.iter().enumerate() {
+                let is_grouped = items.len() > 1 && json::members(item).nth(1).is_some();
+                *out += if index > 0 { ", " } else { "" };
+                *out += if is_grouped { "(" } else { "" };
+                add_compact(item, "", out);
+                *out += if is_grouped { ")" } else { "" };
             }
-            let field = |(key, value): (&String, &Value)| match value {
-                _ if CORRELATION.contains(&key.as_str()) && value.is_number() => String::new(),
-                // The id of a call between nodes contains a long random number.
-                Value::String(id) if key == "id" && id.len() > 13 && id.contains('#') => String::new(),
-                Value::Null | Value::Bool(false) if key == "handed_over" => String::new(),
-                Value::Null => format!("{key} none"),
-                _ if repeats(key) => compact(value, ""),
-                _ if WRAPPERS.contains(&key.as_str()) && !value.is_number() => compact(value, name),
-                Value::Object(_) if !name.is_empty() && key.starts_with("group ") => compact(value, name),
-                Value::Object(_) => {
-                    pair(value).map_or(format!("{key}({})", compact(value, "")), |pair| format!("{key} {pair}"))
-                }
-                _ => format!("{key} {}", compact(value, "")),
-            };
-            fields.iter().map(field).filter(|field| !field.is_empty()).collect::<Vec<_>>().join(", ")
+            out.push(']');
         }
-        Value::Bool(_) | Value::Number(_) => value.to_string(),
+        Some(b'{') if add_pair(value, out) => {}
+        Some(b'{') => {
+            let start = out.len();
+            for (key, field) in json::members(value) {
+                let end = out.len();
+                *out += if end > start { ", " } else { "" };
+                let field_start = out.len();
+                add_field(&json::string(key).unwrap_or_default(), field, name, out);
+                if out.len() == field_start {
+                    out.truncate(end);
+                }
+            }
+        }
+        _ => *out += value,
     }
 }
 
-fn pair(value: &Value) -> Option<String> {
-    let fields = value.as_object().filter(|fields| fields.len() == 2)?;
-    let written = |(first, second, between): &(&str, &str, char)| {
-        Some(format!("{}{between}{}", compact(fields.get(*first)?, ""), compact(fields.get(*second)?, "")))
-    };
-    PAIRS.iter().find_map(written)
+fn add_field(key: &str, value: &str, name: &str, out: &mut String) {
+    let (is_number, is_object) = (matches!(value.as_bytes()[0], b'-' | b'0'..=b'9'), value.as_bytes()[0] == b'{');
+    match value {
+        _ if is_number && CORRELATION.contains(&key) => {}
+        // The id of a call between nodes contains a long random number.
+        _ if key == "id" && json::string(value).is_some_and(|id| id.len() > 13 && id.contains('#')) => {}
+        "null" | "false" if key == "handed_over" => {}
+        "null" => out.extend([key, " none"]),
+        _ if repeats(key, name) => add_compact(value, "", out),
+        _ if !is_number && WRAPPERS.contains(&key) => add_compact(value, name, out),
+        _ if is_object && !name.is_empty() && key.starts_with("group ") => add_compact(value, name, out),
+        _ => {
+            *out += key;
+            out.push(' ');
+            if !is_object {
+                add_compact(value, "", out);
+            } else if !add_pair(value, out) {
+                out.pop();
+                out.push('(');
+                add_compact(value, "", out);
+                out.push(')');
+            }
+        }
+    }
+}
+
+fn repeats(word: &str, name: &str) -> bool {
+    let letters = || word.bytes().filter(|letter| *letter != b'-').map(|letter| letter.to_ascii_lowercase());
+    !name.is_empty() && word.len() >= name.len() && letters().eq(name.bytes().map(|letter| letter.to_ascii_lowercase()))
+}
+
+/// Writes an object in its usual notation. Returns whether it has one.
+fn add_pair(object: &str, out: &mut String) -> bool {
+    let mut members = json::members(object).map(|(key, value)| (&key[1..key.len() - 1], value));
+    let (Some(one), Some(other), None) = (members.next(), members.next(), members.next()) else { return false };
+    for &(first, second, between) in &PAIRS {
+        let (one, other) = if one.0 == first { (one, other) } else { (other, one) };
+        if one.0 == first && other.0 == second {
+            add_compact(one.1, "", out);
+            out.push(between);
+            add_compact(other.1, "", out);
+            return true;
+        }
+    }
+    false
 }
 
 /// Removes the sequence number and the id of a connection: `#5 of 7b95787a`.

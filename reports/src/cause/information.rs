@@ -49,7 +49,8 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 /// The names of the milestones that an event reaches.
 fn milestones(event: &Event) -> impl Iterator<Item = &str> {
-    event.detail.split("\"reached ").skip(1).filter_map(|rest| rest.split(['"', ',']).next())
+    let parts = super::has(event, "\"reached ").then(|| event.detail.split("\"reached ").skip(1));
+    parts.into_iter().flatten().filter_map(|rest| rest.split(['"', ',']).next())
 }
 
 impl<'a> Information<'a> {
@@ -79,7 +80,7 @@ impl<'a> Information<'a> {
     }
 
     fn mentions(&self, event: &Event) -> bool {
-        self.names.iter().any(|name| event.detail.contains(name) && words(&event.detail).any(|word| word == *name))
+        self.names.iter().any(|name| super::has(event, name) && words(&event.detail).any(|word| word == *name))
     }
 
     /// Whether an event only sets the scene: it comes before the decisive ones without leading
@@ -135,7 +136,7 @@ impl<'a> Information<'a> {
     /// The rank of an event. 0 if it is never shown.
     pub(super) fn rank(&self, place: Place, closeness: u64) -> u64 {
         let (recording, event) = (self.failure.recording, self.failure.recording.event(place));
-        let (kind, has) = (self.failure.kind(place), |text: &str| event.detail.contains(text));
+        let (kind, has) = (self.failure.kind(place), |text: &str| super::has(event, text));
         let changes = recording.changes_of(place);
         if let Some(rank) = self.logged.get(&place) {
             return *rank;

@@ -172,7 +172,7 @@ impl<'a> Failure<'a> {
         let Recording { traffic, ineffective_faults, data, senders, .. } = recording;
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
-        let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
+        let hosts_groups = recording.events.iter().any(|event| has(event, "{\"write\":{\"group\":["));
         let suspects = suspects::find(recording, traffic, shown);
         // A race ends with its responses. The later end of the suite is the simulator's doing.
         let ends: Option<Vec<Place>> = suspects.iter().map(|one| Some(one.exchange.finish()?.event)).collect();
@@ -365,10 +365,15 @@ fn alternatives(values: &[String]) -> String {
     }
 }
 
+/// Whether the details of an event contain a text. This is the fastest search through all events.
+fn has(event: &Event, text: &str) -> bool {
+    !event.detail.is_empty() && shaketable_sim::trace::json::contains(&event.detail, text)
+}
+
 /// Whether an event writes a record: an effect, and not the body of a message, is a `write`.
 fn writes(event: &Event) -> bool {
     let is_effect = |(at, _): (usize, &str)| !event.detail[..at].ends_with(':');
-    event.detail.match_indices("{\"write\":").any(is_effect)
+    has(event, "{\"write\":") && event.detail.match_indices("{\"write\":").any(is_effect)
 }
 
 /// The effects of a line of the trace.

@@ -204,7 +204,7 @@ fn closeness(failure: &Failure<'_>, chosen: &Chosen) -> Vec<u64> {
             state[lane] = state[lane].max(close[at] * TO_STATE / 100);
         }
         // What a node did last before it stopped is where it was interrupted.
-        let stops = close[at] > 0 && ["\"down\":", "\"paused\":"].iter().any(|key| event.detail.contains(key));
+        let stops = close[at] > 0 && ["\"down\":", "\"paused\":"].iter().any(|key| super::has(event, key));
         for down in recording.down.iter().filter(|down| stops && down.event == place) {
             if let Some(last) = failure.before(down.lane, place).find(|last| !recording.event(*last).routine) {
                 close[last.0 as usize] = close[last.0 as usize].max(close[at]);

@@ -178,7 +178,7 @@ fn of_client(failure: &Failure<'_>, line: &Value, row: &mut Row) -> String {
     let by_id = |id: &str| recording.operations.iter().find(|operation| Some(&*operation.id) == id.split('.').next());
     let ended = recording.operations.iter().find(|operation| operation.to == Some(row.event));
     let Some(operation) = ended.or_else(|| by_id(event.operation.as_deref()?)) else {
-        return event_sentence(line);
+        return event_sentence(&line.to_string());
     };
     let (client, asked, id) = (failure.name(operation.lane), cut(&operation.asked, EFFECT), &operation.id);
     if failure.kind(row.event) == "request" {

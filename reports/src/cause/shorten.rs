@@ -4,7 +4,7 @@
 /// words, and closes the open brackets: `accepted(slot 36, …)`. If further items or sentences
 /// follow those brackets, another ellipsis stands for them.
 pub(crate) fn cut(text: &str, longest: usize) -> String {
-    if text.chars().count() <= longest {
+    if text.len() <= longest || text.chars().count() <= longest {
         return text.to_owned();
     }
     let parts = |longest| {
@@ -30,29 +30,42 @@ pub(crate) fn cut(text: &str, longest: usize) -> String {
 
 /// Returns the end of what is kept, and the brackets that are open there.
 fn boundary(text: &str, longest: usize) -> (usize, String) {
-    let (mut closers, mut previous) = (String::new(), ' ');
+    let (mut closers, mut previous) = (Vec::new(), ' ');
     // The last position that fits after a field, after a word, and anywhere.
     let mut candidates = [None, None, None];
     for (kept, (at, letter)) in (1..longest).zip(text.char_indices()) {
-        let opened = "([{".find(letter).map(|index| [')', ']', '}'][index]);
-        match opened {
-            Some(closer) => closers.insert(0, closer),
-            None if closers.starts_with(letter) => drop(closers.remove(0)),
-            None => {}
-        }
+        let opens = follow_brackets(&mut closers, letter);
         let rank = match letter {
             // An early boundary before one long word would leave nothing to read.
             _ if kept < longest / 4 => 2,
             ' ' if closers.is_empty() || matches!(previous, ',' | ';') => 0,
-            _ if letter == ' ' || opened.is_some() => 1,
+            _ if letter == ' ' || opens => 1,
             _ => 2,
         };
         if kept + closers.len() < longest {
-            candidates[rank] = Some((at + letter.len_utf8(), closers.clone()));
+            candidates[rank] = Some(at + letter.len_utf8());
         }
         previous = letter;
     }
-    candidates.into_iter().flatten().next().unwrap_or_default()
+    let end = candidates.into_iter().flatten().next().unwrap_or_default();
+    closers.clear();
+    for letter in text[..end].chars() {
+        follow_brackets(&mut closers, letter);
+    }
+    (end, closers.iter().rev().collect())
+}
+
+/// Updates the closers of the open brackets, the outermost first. Returns whether one has opened.
+fn follow_brackets(closers: &mut Vec<char>, letter: char) -> bool {
+    let depth = closers.len();
+    match letter {
+        '(' => closers.push(')'),
+        '[' => closers.push(']'),
+        '{' => closers.push('}'),
+        ')' | ']' | '}' if closers.last() == Some(&letter) => closers.truncate(depth - 1),
+        _ => {}
+    }
+    closers.len() > depth
 }
 
 #[cfg(test)]

@@ -203,16 +203,21 @@ fn lanes_are_named_by_what_their_nodes_do() {
 #[test]
 fn a_second_pass_recovers_the_details_of_early_decisive_events() {
     let (lines, limit) = (lost_write_lines(3000), 2000);
-    let whole = read_with(Reader::new(), &lines);
-    let first = read_with(Reader::with_last_details(limit), &lines);
+    let mut whole = read_with(Reader::new(), &lines);
+    let mut first = read_with(Reader::with_last_details(limit), &lines);
     let details = |recording: &Recording| recording.events.iter().filter(|event| !event.detail.is_empty()).count();
     assert!(details(&first) < 200 && details(&first) + first.omitted.count == details(&whole));
     assert_eq!(first.events[2].detail, "", "the lost write");
 
-    let second = read_with(Reader::for_violation(&first, limit).unwrap(), &lines);
+    let second = read_with(first.focus_on_violation(limit).unwrap(), &lines);
     assert!(details(&second) < 600);
     assert_eq!(steps(&explain(&second).unwrap()), steps(&explain(&whole).unwrap()));
-    assert!(Reader::for_violation(&whole, limit).is_none());
+    assert!(whole.focus_on_violation(limit).is_none());
+
+    let with_reserve = |bytes: usize| read_with(Reader::with_last_details(limit).with_reserve(bytes), &lines);
+    assert!(with_reserve(limit).focus_on_violation(limit).is_some(), "the reserve is too small");
+    let mut regained = with_reserve(usize::MAX);
+    assert!(regained.focus_on_violation(limit).is_none() && regained == second);
 }
 
 #[test]

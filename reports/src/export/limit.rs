@@ -43,7 +43,8 @@ impl Limit {
         places.len() <= self.most_events() && (self != Limit::Mermaid || fits_mermaid(&View::new(recording, places)))
     }
 
-    fn most_events(self) -> usize {
+    /// Returns the number of events beyond which no export is within the limit.
+    pub fn most_events(self) -> usize {
         match self {
             Limit::Mermaid => MERMAID_TEXT / MERMAID_LINE,
             Limit::Shiviz => SHIVIZ_EVENTS,

@@ -1,8 +1,8 @@
 //! Writes runs for other tools.
 //!
 //! Each function takes a [`Recording`](crate::recording::Recording) and the
-//! [selected](crate::recording::Recording::select) events, and returns the text or JSON that one
-//! tool reads.
+//! [selected](crate::recording::Recording::select) events, and produces the text that one tool
+//! reads.
 //!
 //! | function | for | shows |
 //! |---|---|---|

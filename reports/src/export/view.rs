@@ -1,6 +1,7 @@
 //! The selected events, and what all formats need to know about them.
 
-use serde_json::Value;
+use std::cell::OnceCell;
+
 use shaketable_sim::base::text::truncate;
 use shaketable_sim::trace::json::{self, Object};
 
@@ -15,12 +16,12 @@ pub(super) struct View<'r> {
     pub(super) places: Vec<Place>,
     /// Whether an event is selected, by its index.
     wanted: Vec<bool>,
-    origins: Vec<Option<Origin>>,
+    origins: OnceCell<Vec<Option<Origin>>>,
 }
 
 impl<'r> View<'r> {
     pub(super) fn new(recording: &'r Recording, places: &[Place]) -> View<'r> {
-        let mut view = View { recording, places: Vec::new(), wanted: Vec::new(), origins: recording.origins() };
+        let mut view = View { recording, places: Vec::new(), wanted: Vec::new(), origins: OnceCell::new() };
         view.select(places);
         view
     }
@@ -44,7 +45,7 @@ impl<'r> View<'r> {
     }
 
     pub(super) fn origin(&self, place: Place) -> Option<Origin> {
-        self.origins[place.0 as usize]
+        self.origins.get_or_init(|| self.recording.origins())[place.0 as usize]
     }
 
     pub(super) fn kind(&self, event: &Event) -> &'r str {
@@ -82,7 +83,8 @@ impl<'r> View<'r> {
     /// Name of an event: `Vote`, `timer Election`, `boot`.
     pub(super) fn name(&self, event: &Event) -> String {
         let label = event.label.map(|label| self.recording.labels.word(label));
-        let says = Object::split(&event.detail).and_then(|detail| json::string(detail.get("says")?));
+        let may_say = json::contains(&event.detail, "\"says\":");
+        let says = may_say.then(|| json::string(json::get(&event.detail, "says")?)).flatten();
         let label = says.as_deref().or(label);
         match (self.kind(event), label) {
             ("message" | "own", Some(label)) => label.to_owned(),
@@ -95,24 +97,25 @@ impl<'r> View<'r> {
 
     /// Whether a client gets an answer and invokes its next operation in one event.
     pub(super) fn answers(&self, event: &Event) -> bool {
-        self.kind(event) == "ask" && self.recording.line(event).get("ret").is_some()
+        self.kind(event) == "ask" && json::get(&event.detail, "ret").is_some()
     }
 
     /// Describes what happened, in one sentence.
     pub(super) fn happened(&self, event: &Event) -> String {
-        let line = self.recording.line(event);
+        let line = self.recording.line_text(event);
         if !self.answers(event) {
             return event_sentence(&line);
         }
-        let text = |name: &str| line.get(name).and_then(Value::as_str).unwrap_or_default();
+        let text = |name: &str| json::get(&event.detail, name).and_then(json::string).unwrap_or_default();
         format!("{} returns {}; {}", text("request"), text("ret"), event_sentence(&line))
     }
 
     /// Describes what arrived over the network, beginning with its name.
     pub(super) fn message(&self, event: &Event) -> String {
-        let line = self.recording.line(event);
-        let text = |name: &str| line.get(name).and_then(Value::as_str).unwrap_or_default();
-        let name = line["says"].as_str().unwrap_or(text("msg"));
+        let line = self.recording.line_text(event);
+        let line = Object::split(&line).unwrap_or_default();
+        let text = |name: &str| line.text(name).unwrap_or_default();
+        let name = line.text("says").unwrap_or(text("msg"));
         match self.kind(event) {
             "request" => format!("{} ({})", text("op"), text("request")),
             "answer" | "ask" => format!("{} ({})", text("ret"), text("request")),
@@ -126,7 +129,7 @@ impl<'r> View<'r> {
 
     /// Describes the operation that a client invokes in the event of an answer.
     pub(super) fn next_operation(&self, event: &Event) -> String {
-        self.untitled(event, &event_sentence(&self.recording.line(event)))
+        self.untitled(event, &event_sentence(&self.recording.line_text(event)))
     }
 
     /// Describes what happened, without the name of the lane.
@@ -173,10 +176,7 @@ impl<'r> View<'r> {
 
     /// The messages of an event that the network lost.
     pub(super) fn lost(&self, place: Place) -> &'r [Lost] {
-        let lost = &self.recording.lost;
-        let begin = lost.partition_point(|lost| lost.event < place);
-        let end = lost.partition_point(|lost| lost.event <= place);
-        &lost[begin..end]
+        self.recording.lost_of(place)
     }
 
     /// The violation, if this event shows it.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use serde::Serialize;
-use shaketable_sim::trace::json::{self, Object};
+use shaketable_sim::trace::json;
 
 use super::columns::steps;
 use crate::recording::Recording;
@@ -34,7 +34,7 @@ impl Log {
     pub(super) fn new(recording: &Recording) -> Log {
         let mut all: Vec<(u32, Cow<'_, str>)> = Vec::new();
         for (place, event) in recording.placed() {
-            let effects = Object::split(&event.detail).and_then(|detail| detail.get("effects"));
+            let effects = json::get(&event.detail, "effects");
             let notes = json::items(effects.unwrap_or_default()).filter_map(json::string);
             let lines = notes.filter(|note| note.starts_with("log: ") || is_log_record(note));
             all.extend(lines.map(|line| (place.0, line)));

@@ -107,7 +107,7 @@ pub fn page(one: &Shown<'_>, other: Option<(&Shown<'_>, &Difference)>) -> String
             let mut run = run::run(shown, &kept(shown.recording, cause.as_ref(), share), &mut columns);
             run.fields["cause"] = json!(cause);
             run.fields["events"] = json!(shown.recording.simulated_events);
-            let summary = RunSummary::new(Some(shown.recording), shown.recording.availability.clone());
+            let summary = RunSummary::new(shown.recording, shown.recording.availability.clone());
             let entry = |(event, text): (Option<Place>, String)| json!({ "event": event.map(|at| at.0), "text": text });
             run.fields["summary"] = json!(summary.figure_rows());
             run.fields["timeline"] = summary.timeline_lines(MAX_TIMELINE).into_iter().map(entry).collect();

@@ -114,28 +114,38 @@ fn down(recording: &Recording) -> Vec<Value> {
     recording.down.iter().map(down).collect()
 }
 
+#[derive(Serialize)]
+struct ShownOperation<'a> {
+    id: &'a str,
+    lane: u32,
+    asked: &'a str,
+    answer: Option<&'a str>,
+    outcome: &'static str,
+    from: u32,
+    to: Option<u32>,
+    part: Option<&'static str>,
+    order: Option<u32>,
+}
+
 fn operations<S: Serializer>(recording: &Recording, serializer: S) -> Result<S::Ok, S::Error> {
-    let operation = |operation: &crate::recording::Operation| {
-        json!({
-            "id": operation.id,
-            "lane": operation.lane.0,
-            "asked": operation.asked,
-            "answer": operation.answer,
-            "outcome": match operation.fate {
-                Fate::Ok => "ok",
-                Fate::Failed => "failed",
-                Fate::Unknown => "unknown",
-            },
-            "from": operation.from.0,
-            "to": operation.to.map(|to| to.0),
-            "part": operation.part.map(|part| match part {
-                Part::Culprit => "culprit",
-                Part::Story => "story",
-            }),
-            "order": operation.order,
-        })
-    };
-    serializer.collect_seq(recording.operations.iter().map(operation))
+    serializer.collect_seq(recording.operations.iter().map(|operation| ShownOperation {
+        id: &operation.id,
+        lane: operation.lane.0,
+        asked: &operation.asked,
+        answer: operation.answer.as_deref(),
+        outcome: match operation.fate {
+            Fate::Ok => "ok",
+            Fate::Failed => "failed",
+            Fate::Unknown => "unknown",
+        },
+        from: operation.from.0,
+        to: operation.to.map(|to| to.0),
+        part: operation.part.map(|part| match part {
+            Part::Culprit => "culprit",
+            Part::Story => "story",
+        }),
+        order: operation.order,
+    }))
 }
 
 /// The details that are kept, without duplicates, and for each event the number of its own, from 1.

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use shaketable_sim::facts::view::Update;
-use shaketable_sim::trace::json::{self, Object};
+pub(crate) use shaketable_sim::trace::Restarted;
+use shaketable_sim::trace::{Field, Line};
 use shaketable_sim::world::inspection::Inspection;
 
 use super::{Name, Place, Recording, Table};
@@ -22,33 +21,20 @@ pub(crate) struct Code {
 /// The path of a field, and its old and new value. A value is empty if the field is absent.
 pub(crate) type FieldChange = (String, String, String);
 
-/// The state with which a node would start after a power loss.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
-pub(crate) struct Restarted {
-    node: String,
-    pub(crate) data: Vec<Update>,
-    /// Whether the data has all cells, and not only those of the figure.
-    #[serde(default, rename = "whole")]
-    is_whole: bool,
-}
-
 impl Code {
-    pub(super) fn read(&mut self, line: &Object<'_>, event: Place) {
+    pub(super) fn read(&mut self, line: &Line, event: Place) {
         self.read_inspection(line, event);
-        for source in json::items(line.get("sources").unwrap_or_default()) {
-            let mut words = json::items(source).filter_map(json::string).map(|word| self.words.name(&word));
-            if let (Some(effect), Some(line)) = (words.next(), words.next()) {
-                self.sources.push((event, effect, line));
-            }
-        }
+        line.for_each_source(&mut |effect, line| {
+            self.sources.push((event, self.words.name(effect), self.words.name(line)))
+        });
     }
 
-    fn read_inspection(&mut self, line: &Object<'_>, event: Place) {
-        if let Some(fields) = line.get("fields").and_then(|list| serde_json::from_str(list).ok()) {
+    fn read_inspection(&mut self, line: &Line, event: Place) {
+        if let Some(fields) = line.json(Field::Fields).and_then(|list| serde_json::from_str(list).ok()) {
             self.fields.insert(event, fields);
         }
-        if let Some(disks) = line.get("disks").and_then(|list| serde_json::from_str(list).ok()) {
-            self.disks.insert(event, disks);
+        if !line.disks().is_empty() {
+            self.disks.insert(event, line.disks().to_vec());
         }
     }
 
@@ -81,11 +67,10 @@ impl Recording {
     }
 
     /// Adds the results in a line of an inspected repetition of this run.
-    pub fn add_inspected(&mut self, line: &str) {
-        let line = Object::split(line).unwrap_or_default();
-        let index = line.number("id").and_then(|id| self.events.binary_search_by_key(&id, |it| it.number).ok());
+    pub fn add_inspected(&mut self, line: &Line) {
+        let index = line.number(Field::Id).and_then(|id| self.events.binary_search_by_key(&id, |it| it.number).ok());
         if let Some(index) = index {
-            self.code.read_inspection(&line, Place(index as u32));
+            self.code.read_inspection(line, Place(index as u32));
         }
     }
 }

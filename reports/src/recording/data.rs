@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use shaketable_sim::facts::view::{self, Ring, Update};
-use shaketable_sim::trace::json;
 
 use super::{Name, Place, Table};
 
@@ -66,12 +65,6 @@ pub(crate) struct RingVersion {
     pub(crate) placements: BTreeMap<Name, (u16, String)>,
 }
 
-/// Returns the protocol's word for an epoch, if the list `data` of an event begins with it.
-pub(super) fn epoch_name(list: &str) -> Option<String> {
-    let first = serde_json::from_str(json::items(list).next()?).ok()?;
-    if let Update::EpochName(word) = first { Some(word) } else { None }
-}
-
 impl ClusterData {
     pub(crate) fn has_several_logs(&self) -> bool {
         let log = |(_, edit): &(Place, Edit)| if let Edit::Bounds { log, .. } = edit { Some(*log) } else { None };
@@ -79,45 +72,43 @@ impl ClusterData {
         logs.next().is_some_and(|first| logs.any(|log| log != first))
     }
 
-    /// Reads the list `data` of an event. `place` finds an event by its number. Unknown items are
-    /// skipped, so that a trace of a later release opens.
-    pub(super) fn read(&mut self, list: &str, event: Place, place: &dyn Fn(u64) -> Option<Place>) {
-        for update in json::items(list).filter_map(|item| serde_json::from_str(item).ok()) {
-            let edit = self.edit(update, place);
-            self.edits.extend(edit.map(|edit| (event, edit)));
+    /// Adds a change of an event. `synced` is the event that it names, if it is a sync.
+    pub(super) fn add(&mut self, update: &Update, event: Place, synced: Option<Place>) {
+        if let Some(edit) = synced.map(Edit::Synced).or_else(|| self.edit(update)) {
+            self.edits.push((event, edit));
         }
     }
 
-    fn edit(&mut self, update: Update, place: &dyn Fn(u64) -> Option<Place>) -> Option<Edit> {
-        match update {
-            Update::Bounds(log, first, last, commit) => {
-                return Some(Edit::Bounds { log: self.words.name(&log), first, last, commit });
+    fn edit(&mut self, update: &Update) -> Option<Edit> {
+        match *update {
+            Update::Bounds(ref log, first, last, commit) => {
+                return Some(Edit::Bounds { log: self.words.name(log), first, last, commit });
             }
-            Update::Entry(log, index, cell) => {
-                return Some(Edit::Entry { log: self.words.name(&log), index, cell: self.cell(cell) });
+            Update::Entry(ref log, index, ref cell) => {
+                return Some(Edit::Entry { log: self.words.name(log), index, cell: self.cell(cell.as_ref()) });
             }
-            Update::Key(table, key, cell) => {
-                let (table, key) = (self.words.name(&table), self.words.name(&key));
-                return Some(Edit::Key { table, key, cell: self.cell(cell) });
+            Update::Key(ref table, ref key, ref cell) => {
+                let (table, key) = (self.words.name(table), self.words.name(key));
+                return Some(Edit::Key { table, key, cell: self.cell(cell.as_ref()) });
             }
-            Update::Vote(cell) => return Some(Edit::Pledge(Pledge::Vote, self.cell(cell))),
-            Update::Promise(cell) => return Some(Edit::Pledge(Pledge::Promise, self.cell(cell))),
+            Update::Vote(ref cell) => return Some(Edit::Pledge(Pledge::Vote, self.cell(cell.as_ref()))),
+            Update::Promise(ref cell) => return Some(Edit::Pledge(Pledge::Promise, self.cell(cell.as_ref()))),
             Update::Ring(ring) => return (ring < self.rings.len()).then_some(Edit::Ring(ring)),
-            Update::Synced(event) => return place(event).map(Edit::Synced),
-            Update::EpochName(_) => {}
-            Update::NewRing(ring) => self.rings.push(RingVersion { ring, placements: BTreeMap::new() }),
-            Update::Placement(ring, key, position, replicas) => {
-                self.rings.get_mut(ring)?.placements.insert(self.words.name(&key), (position, replicas.join(" ")));
+            Update::NewRing(ref ring) => {
+                self.rings.push(RingVersion { ring: ring.clone(), placements: BTreeMap::new() })
+            }
+            Update::Placement(ring, ref key, position, ref replicas) => {
+                self.rings.get_mut(ring)?.placements.insert(self.words.name(key), (position, replicas.join(" ")));
             }
             _ => {}
         }
         None
     }
 
-    pub(crate) fn cell(&mut self, cell: Option<view::Cell>) -> Option<Cell> {
-        let view::Cell { epoch, version, value, is_decided, is_proposed, .. } = cell?;
-        let version = version.map(|version| self.words.name(&version));
-        Some(Cell { epoch, version, value: self.words.name(&value), is_decided, is_proposed })
+    pub(crate) fn cell(&mut self, cell: Option<&view::Cell>) -> Option<Cell> {
+        let &view::Cell { epoch, ref version, ref value, is_decided, is_proposed, .. } = cell?;
+        let version = version.as_ref().map(|version| self.words.name(version));
+        Some(Cell { epoch, version, value: self.words.name(value), is_decided, is_proposed })
     }
 
     /// Returns the edits of one event.

@@ -14,6 +14,7 @@ pub(crate) mod code;
 mod commands;
 pub(crate) mod data;
 mod lane_order;
+mod lines;
 mod names;
 mod origin;
 #[cfg(test)]
@@ -42,7 +43,6 @@ pub(crate) use window::Omitted;
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value, json};
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::facts::view::Subject;
 use shaketable_sim::result::availability::Availability;
@@ -106,6 +106,8 @@ pub struct Recording {
     pub(crate) ineffective_faults: Vec<Place>,
     /// The events whose details the reader dropped.
     pub(crate) omitted: Omitted,
+    /// Those details, if it had room for them and they may still be needed.
+    reserve: Option<Vec<(Place, String)>>,
     /// The data that the nodes show.
     pub(crate) data: ClusterData,
     /// The source lines of effects, and the results of inspections.
@@ -329,8 +331,8 @@ impl Recording {
     /// The state changes of an event.
     pub fn changes_of(&self, place: Place) -> &[Change] {
         let begin = self.changes.partition_point(|change| change.event < place);
-        let end = self.changes.partition_point(|change| change.event <= place);
-        &self.changes[begin..end]
+        let count = self.changes[begin..].iter().take_while(|change| change.event == place).count();
+        &self.changes[begin..begin + count]
     }
 
     /// The old value of a field, if there was one, and the new one. The new value is empty if the
@@ -357,33 +359,7 @@ impl Recording {
     /// The messages of an event that the network lost.
     pub fn lost_of(&self, place: Place) -> &[Lost] {
         let begin = self.lost.partition_point(|lost| lost.event < place);
-        let end = self.lost.partition_point(|lost| lost.event <= place);
-        &self.lost[begin..end]
-    }
-
-    /// The event as a line of the trace, without the new state of the node.
-    pub fn line(&self, event: &Event) -> Value {
-        let mut line = Map::with_capacity(12); // Enough for most events, which avoids rehashing.
-        let kind = self.kinds.word(event.kind);
-        line.insert("t".to_owned(), json!(event.at.as_nanos()));
-        line.insert("id".to_owned(), json!(event.number));
-        if let Some(cause) = event.cause {
-            line.insert("cause".to_owned(), json!(self.event(cause).number));
-        }
-        line.insert("kind".to_owned(), json!(kind));
-        let lane = self.lane(event.lane);
-        match (kind, lane.kind) {
-            ("dropped" | "held", _) | (_, LaneKind::World) => {}
-            (_, LaneKind::Node) => drop(line.insert("node".to_owned(), json!(lane.name))),
-            (_, LaneKind::Client) => drop(line.insert("client".to_owned(), json!(lane.name))),
-        }
-        if let Some(from) = event.from {
-            line.insert("from".to_owned(), json!(self.lane(from).name));
-            line.insert("msg".to_owned(), json!(event.label.map(|label| self.labels.word(label))));
-        }
-        if let Ok(Value::Object(detail)) = event.detail.parse() {
-            line.extend(detail);
-        }
-        Value::Object(line)
+        let count = self.lost[begin..].iter().take_while(|lost| lost.event == place).count();
+        &self.lost[begin..begin + count]
     }
 }

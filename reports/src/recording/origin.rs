@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use serde_json::Value;
+use shaketable_sim::trace::json::{self, Object, Writer};
 
-use super::{Event, LaneKind, Place, Recording};
-use crate::collect::CollectSorted;
+use super::{Event, LaneKind, Place, Recording, Table};
 
 /// Origin of a message that arrived.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,26 +24,22 @@ impl Recording {
     /// because its receiver was paused, has the event that released it as its cause. Its origin is
     /// then the earliest event that sent an equal message which has not arrived yet.
     pub fn origins(&self) -> Vec<Option<Origin>> {
-        let asked = self.operations.iter().map(|of| (of.id.as_str(), of.from)).collect_map();
-        // Following the messages in flight parses every line, so a mere restart must not count.
-        let released = |event: &Event| {
-            event.cause.is_some_and(|cause| self.of_world(cause))
-                && !self.of_world_lane(event)
-                && arrival_key(&self.line(event), &self.lane(event.lane).name).is_some()
-        };
-        let mut in_flight = self.events.iter().any(released).then(InFlight::default);
-        let origin = |(place, event): (Place, &Event)| {
-            let direct = self.sent(event);
-            let held =
-                in_flight.as_mut().and_then(|in_flight| in_flight.process(self, place, event, direct, released(event)));
-            let attempted = || {
-                let id = event.operation.as_deref().filter(|_| self.kinds.word(event.kind) == "request")?;
-                asked.get(&id.split('.').next().unwrap_or_default()).copied()
-            };
-            let sent = direct.or(held).map(|event| Origin { event, sent: true });
-            sent.or_else(|| attempted().map(|event| Origin { event, sent: false }))
-        };
-        self.placed().map(origin).collect()
+        let mut origins = Vec::from_iter(self.events.iter().map(|event| self.sent(event)));
+        InFlight::follow(self, &mut origins);
+        let mut origins = Vec::from_iter(origins.into_iter().map(|sent| Some(Origin { event: sent?, sent: true })));
+        let (mut ids, mut invocations, request) = (Table::default(), Vec::new(), self.kinds.find("request"));
+        for operation in &self.operations {
+            let index = ids.name(&operation.id).0 as usize;
+            invocations.resize(ids.words().len(), operation.from);
+            invocations[index] = operation.from;
+        }
+        for (event, origin) in self.events.iter().zip(&mut origins) {
+            if let (None, Some(attempt), true) = (&origin, &event.operation, Some(event.kind) == request) {
+                let id = ids.find(attempt.split('.').next().unwrap_or_default());
+                *origin = id.map(|id| Origin { event: invocations[id.0 as usize], sent: false });
+            }
+        }
+        origins
     }
 
     fn of_world(&self, place: Place) -> bool {
@@ -70,41 +65,52 @@ struct EqualMessages {
 }
 
 impl InFlight {
-    /// Processes the next event. If it received a message that was released, returns the event that
-    /// sent it.
-    fn process(
-        &mut self,
-        recording: &Recording,
-        place: Place,
-        event: &Event,
-        direct: Option<Place>,
-        released: bool,
-    ) -> Option<Place> {
-        if event.detail.is_empty() {
-            return None;
+    /// Adds the sender of each message that was released to the direct `senders` of the events.
+    /// Only the events that have sent an equal message are followed.
+    fn follow(recording: &Recording, senders: &mut [Option<Place>]) {
+        let (mut released, mut end) = (Table::default(), 0);
+        let (mut is_released, mut is_followed) = (vec![false; senders.len()], vec![false; senders.len()]);
+        // The sender of a request or an answer is unknown, so it may be on any lane.
+        let mut may_have_sent = vec![false; recording.lanes.len()];
+        for (index, event) in recording.events.iter().enumerate() {
+            if event.cause.is_some_and(|cause| recording.of_world(cause))
+                && !recording.of_world_lane(event)
+                && let Some(key) = arrival_key(recording, event)
+            {
+                released.name(&key);
+                (is_released[index], end) = (true, index + 1);
+                match event.from {
+                    Some(from) => may_have_sent[from.0 as usize] = true,
+                    None => may_have_sent.fill(true),
+                }
+            }
         }
-        let line = recording.line(event);
-        let arrived = arrival_key(&line, &recording.lane(event.lane).name);
-        let found = match (arrived, direct) {
-            (Some(post), Some(sender)) => self.delivered(&post, sender),
-            (Some(post), None) if released => self.0.get_mut(&post).and_then(|post| {
-                post.came = post.waiting.pop_front().or(post.came);
-                post.came
-            }),
-            (None, Some(sender)) => self.dropped(&line, sender),
-            _ => None,
-        };
-        self.sends(&line, &recording.lane(event.lane).name, place);
-        found
-    }
-
-    /// Adds the messages that an event sends, unless they are lost.
-    fn sends(&mut self, line: &Value, lane: &str, place: Place) {
-        let effects = line.get("effects").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
-        let lost = |number: usize| effects.get(number + 1).and_then(Value::as_str) == Some("…lost");
-        for (_, effect) in effects.iter().enumerate().filter(|(number, _)| !lost(*number)) {
-            if let Some(post) = sent_key(effect, lane) {
-                self.0.entry(post).or_default().waiting.push_back(place);
+        let (mut in_flight, mut key) = (InFlight::default(), Writer::default());
+        for (place, event) in recording.placed().take(end) {
+            let index = place.0 as usize;
+            match senders[index] {
+                Some(sender) if is_followed[sender.0 as usize] => match arrival_key(recording, event) {
+                    Some(post) => in_flight.delivered(&post, sender),
+                    None => in_flight.dropped(recording, event, sender),
+                },
+                None if is_released[index] => {
+                    let post = arrival_key(recording, event).and_then(|post| in_flight.0.get_mut(&post));
+                    senders[index] = post.and_then(|post| {
+                        post.came = post.waiting.pop_front().or(post.came);
+                        post.came
+                    });
+                    None
+                }
+                _ => None,
+            };
+            if may_have_sent[event.lane.0 as usize] {
+                let lane = &recording.lane(event.lane).name;
+                for_each_sent(event, lane, &mut key, &mut |post| is_followed[index] |= released.find(post).is_some());
+                if is_followed[index] {
+                    for_each_sent(event, lane, &mut key, &mut |post| {
+                        in_flight.0.entry(post.to_owned()).or_default().waiting.push_back(place);
+                    });
+                }
             }
         }
     }
@@ -113,43 +119,66 @@ impl InFlight {
     fn delivered(&mut self, post: &str, sender: Place) -> Option<Place> {
         let post = self.0.get_mut(post)?;
         post.came = Some(sender);
-        let place = post.waiting.iter().position(|other| *other == sender)?;
-        post.waiting.remove(place);
-        None
+        post.remove(sender)
     }
 
     /// Removes a message that was dropped. The trace has only its name, without its content.
-    fn dropped(&mut self, line: &Value, sender: Place) -> Option<Place> {
-        let [to, from, msg] = ["to", "from", "msg"].map(|name| line.get(name).and_then(Value::as_str));
-        let prefix = format!("{} {} {} ", to?, from?, msg?);
+    fn dropped(&mut self, recording: &Recording, event: &Event, sender: Place) -> Option<Place> {
         // A message that is held will still arrive.
-        if line.get("kind").and_then(Value::as_str) == Some("dropped") {
-            let mut alike = self.0.range_mut(prefix.clone()..).take_while(|(post, _)| post.starts_with(&prefix));
-            let (_, post) = alike.find(|(_, post)| post.waiting.contains(&sender))?;
-            let place = post.waiting.iter().position(|other| *other == sender)?;
-            post.waiting.remove(place);
+        if recording.kinds.word(event.kind) != "dropped" || event.detail.is_empty() {
+            return None;
         }
-        None
+        let (to, from) = (&recording.lane(event.lane).name, &recording.lane(event.from?).name);
+        let prefix = format!("{to} {from} {} ", recording.labels.word(event.label?));
+        let mut alike = self.0.range_mut(prefix.clone()..).take_while(|(post, _)| post.starts_with(&prefix));
+        alike.find_map(|(_, post)| post.remove(sender))
     }
 }
 
-/// Key of a message, from the effect that sends it.
-fn sent_key(effect: &Value, lane: &str) -> Option<String> {
-    let text = |name: &str| effect.get(name).and_then(Value::as_str);
-    match (effect, text("send"), text("request")) {
-        (_, Some(to), _) => Some(format!("{to} {lane} {} {}", text("msg")?, effect.get("body")?)),
-        (_, _, Some(to)) => Some(format!("{to} request {}", text("id")?)),
-        (Value::String(told), ..) if told.starts_with("reply ") => Some(told.clone()),
-        (Value::String(told), ..) if told.starts_with("reject ") => told.split(',').next().map(str::to_owned),
-        _ => None,
+impl EqualMessages {
+    fn remove(&mut self, sender: Place) -> Option<Place> {
+        self.waiting.remove(self.waiting.iter().position(|other| *other == sender)?)
     }
 }
 
-/// Key of a message, from the line of its arrival. It equals the one from [`sent_key`].
-fn arrival_key(line: &Value, lane: &str) -> Option<String> {
-    let text = |name: &str| line.get(name).and_then(Value::as_str);
-    match (text("kind")?, text("request"), text("ret")) {
-        ("message", ..) => Some(format!("{lane} {} {} {}", text("from")?, text("msg")?, line.get("body")?)),
+/// Passes on the key of each message that an event sends, unless it is lost.
+fn for_each_sent(event: &Event, lane: &str, key: &mut Writer, visit: &mut dyn FnMut(&str)) {
+    let mut effects = json::items(json::get(&event.detail, "effects").unwrap_or_default()).peekable();
+    while let Some(effect) = effects.next() {
+        if effects.peek() != Some(&"\"…lost\"")
+            && let Some(key) = sent_key(effect, lane, key.clear())
+        {
+            visit(key.as_str());
+        }
+    }
+}
+
+/// Writes the key of a message, from the effect that sends it.
+fn sent_key<'w>(effect: &str, lane: &str, key: &'w mut Writer) -> Option<&'w mut Writer> {
+    if let Some(told) = json::string(effect) {
+        return match told.split_once(' ')?.0 {
+            "reply" => Some(key.raw(&told)),
+            "reject" => Some(key.raw(told.split(',').next()?)),
+            _ => None,
+        };
+    }
+    let effect = Object::split(effect)?;
+    Some(match effect.text("send") {
+        Some(to) => {
+            key.raw(to).char(' ').raw(lane).char(' ').raw(effect.text("msg")?).char(' ').raw(effect.get("body")?)
+        }
+        None => key.raw(effect.text("request")?).raw(" request ").raw(effect.text("id")?),
+    })
+}
+
+/// Key of a message, from the event of its arrival. It equals the one from [`sent_key`].
+fn arrival_key(recording: &Recording, event: &Event) -> Option<String> {
+    let (lane, detail) = (&recording.lane(event.lane).name, Object::split(&event.detail)?);
+    match (recording.kinds.word(event.kind), detail.text("request"), detail.text("ret")) {
+        ("message", ..) => {
+            let (from, msg) = (&recording.lane(event.from?).name, recording.labels.word(event.label?));
+            Some(format!("{lane} {from} {msg} {}", detail.get("body")?))
+        }
         ("request", Some(id), _) => Some(format!("{lane} request {id}")),
         ("answer" | "ask", Some(id), Some("rejected")) => Some(format!("reject {id}")),
         ("answer" | "ask", Some(id), Some(ret)) => Some(format!("reply {id}: {ret}")),

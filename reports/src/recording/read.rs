@@ -6,16 +6,16 @@ use std::error;
 use std::fmt;
 
 use serde_json::{Map, Value};
-use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::sorted;
 use shaketable_sim::base::time::Instant;
-use shaketable_sim::trace::json::{self, Object};
+use shaketable_sim::trace::json::{self, Writer};
+use shaketable_sim::trace::{Field, FieldSet, Line};
 
 use super::routine::{CauseState, effects, is_routine};
 use super::span::Spans;
 use super::violation::{find_event, mark_involved};
 use super::window::Window;
-use super::{About, Event, Lane, LaneAt, LaneKind, Name, Outcome, Place, Recording, Violation};
+use super::{About, Event, Lane, LaneAt, LaneKind, Name, Outcome, Place, Recording, Table, Violation};
 use crate::collect::CollectSorted;
 use crate::program::command;
 use crate::stored;
@@ -25,10 +25,12 @@ use crate::traffic::{Moment, Tap};
 const VERSION: u64 = 1;
 
 /// Fields of a line that an [`Event`] stores outside of its details.
-const TOLD: [&str; 16] = [
-    "t", "id", "cause", "kind", "node", "from", "client", "msg", "now", "details", "routine", "data", "senders",
-    "sources", "fields", "disks",
-];
+const TOLD: FieldSet = {
+    use Field::*;
+    FieldSet::of(&[
+        Time, Id, Cause, Kind, Node, From, Client, Msg, Now, Details, Routine, Data, Senders, Sources, Fields, Disks,
+    ])
+};
 
 /// Why a line does not belong to a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,6 +39,17 @@ pub struct Unreadable {
     pub given: String,
     /// Message that describes what is allowed there.
     pub allowed: String,
+}
+
+impl Unreadable {
+    fn new(given: &str, allowed: &str) -> Unreadable {
+        Unreadable { given: given.to_owned(), allowed: allowed.to_owned() }
+    }
+
+    /// Returns the error for a line that is some other JSON value.
+    pub fn not_an_object() -> Unreadable {
+        Unreadable::new("not a JSON object", "a trace has one JSON object per line")
+    }
 }
 
 impl fmt::Display for Unreadable {
@@ -53,8 +66,15 @@ pub struct Reader {
     pub(super) recording: Recording,
     begun: bool,
     spans: Spans,
-    /// Current state of each node, as pairs of field and value.
-    pub(super) states: sorted::Map<LaneAt, sorted::Map<Name, Name>>,
+    /// The names of lanes, and for each name its lane of each kind.
+    lane_names: Table,
+    lanes: Vec<[Option<LaneAt>; 3]>,
+    /// The current state of each node, by lane: the value of each field.
+    pub(super) states: Vec<Vec<Option<Name>>>,
+    /// Memory that each event uses again.
+    next_state: Vec<Option<Name>>,
+    detail: Writer,
+    is_program: bool,
     /// The number of each event so far, and the facts that its effects depend on.
     pub(super) numbers: Vec<u64>,
     causes: Vec<CauseState>,
@@ -98,30 +118,30 @@ impl Reader {
         self.text(&line.to_string())
     }
 
-    /// Reads the next line from its text, which is much faster. It must be valid and
-    /// [compact](json::is_compact) JSON.
+    /// Reads the next line from its text. It must be valid and [compact](json::is_compact) JSON.
     pub fn text(&mut self, text: &str) -> Result<(), Unreadable> {
-        let unreadable =
-            |given: &str, allowed: &str| Unreadable { given: given.to_owned(), allowed: allowed.to_owned() };
-        let Some(line) = Object::split(text) else {
-            return Err(unreadable("not a JSON object", "a trace has one JSON object per line"));
-        };
+        self.read(&Line::parse(text).ok_or_else(Unreadable::not_an_object)?)
+    }
+
+    /// Reads the next line as a run has filled it, which is fastest.
+    pub fn read(&mut self, line: &Line) -> Result<(), Unreadable> {
         if !self.begun {
-            return self.header(&json::parse(text));
+            return self.header(&json::parse(&line.to_json()));
         }
         if self.recording.outcome.is_some() {
-            return Err(unreadable("a line after the footer", "the footer is the last line of a trace"));
+            return Err(Unreadable::new("a line after the footer", "the footer is the last line of a trace"));
         }
-        if line.get("verdict").is_some() {
-            self.footer(&stored::trace::upgrade_footer(json::parse(text)));
+        if line.has(Field::Verdict) {
+            self.footer(&stored::trace::upgrade_footer(json::parse(&line.to_json())));
             return Ok(());
         }
-        match (line.number("t"), line.number("id")) {
-            (Some(at), Some(number)) => {
-                let decoded = self.decode(text, &line, Instant::nanos(at));
-                self.event(&decoded.as_deref().and_then(Object::split).unwrap_or(line), Instant::nanos(at), number)
+        match (line.number(Field::Time).map(Instant::nanos), line.number(Field::Id)) {
+            (Some(at), Some(number)) if self.is_program => {
+                let decoded = self.decode(line, at);
+                self.event(decoded.as_ref().unwrap_or(line), at, number)
             }
-            _ => Err(unreadable(
+            (Some(at), Some(number)) => self.event(line, at, number),
+            _ => Err(Unreadable::new(
                 "an event without `t` or `id`",
                 "each event needs a time in nanoseconds and a sequence number",
             )),
@@ -129,12 +149,9 @@ impl Reader {
     }
 
     /// Returns the line of a program's event with its packets labelled, if it has any.
-    fn decode(&mut self, text: &str, line: &Object<'_>, at: Instant) -> Option<String> {
-        if self.recording.about.protocol != "program" {
-            return None;
-        }
-        let cause = line.number("cause").and_then(|cause| self.place(cause));
-        self.tap.line(text, Moment { event: Place(self.numbers.len() as u32), at }, cause)
+    fn decode(&mut self, line: &Line, at: Instant) -> Option<Line> {
+        let cause = line.number(Field::Cause).and_then(|cause| self.place(cause));
+        Line::parse(&self.tap.line(&line.to_json(), Moment { event: Place(self.numbers.len() as u32), at }, cause)?)
     }
 
     fn header(&mut self, line: &Value) -> Result<(), Unreadable> {
@@ -154,6 +171,7 @@ impl Reader {
         let unchecked = unchecked.filter_map(Value::as_str).map(str::to_owned).collect();
         self.recording.about =
             About { tool: text("tool"), scenario: text("scenario"), protocol: text("protocol"), seed, unchecked };
+        self.is_program = self.recording.about.protocol == "program";
         for (kind, nodes) in line["node-kinds"].as_object().into_iter().flatten() {
             let nodes = nodes.as_array().into_iter().flatten().filter_map(Value::as_str);
             self.recording.node_kinds.extend(nodes.map(|node| (node.to_owned(), kind.clone())));
@@ -161,26 +179,24 @@ impl Reader {
         Ok(())
     }
 
-    fn event(&mut self, line: &Object<'_>, at: Instant, number: u64) -> Result<(), Unreadable> {
+    fn event(&mut self, line: &Line, at: Instant, number: u64) -> Result<(), Unreadable> {
         if self.numbers.last().is_some_and(|last| *last >= number) || self.now > at {
             let given = format!("event {number} at {at} follows a later event");
             return Err(Unreadable { given, allowed: "events must be in order".to_owned() });
         }
-        let text = |name: &str| line.text(name);
         let place = Place(self.recording.events.len() as u32);
-        let kind = text("kind").unwrap_or("event");
-        let operation = text("operation").or(text("request")).or(text("gave-up"));
+        let kind = line.text(Field::Kind).unwrap_or("event");
+        let operation = line.text(Field::Operation).or(line.text(Field::Request)).or(line.text(Field::GaveUp));
         let lane = self.owner(line, kind, operation);
         let label = label(line, kind).map(|label| self.recording.labels.name(label));
-        let cause = line.number("cause").and_then(|cause| self.place(cause));
+        let cause = line.number(Field::Cause).and_then(|cause| self.place(cause));
         let caused = cause.map(|cause| self.causes[cause.0 as usize]);
         let effects = effects(line);
         let over_network = matches!(kind, "message" | "request" | "answer");
-        let content = || digest_of(&(line.get("body"), text("request")));
         let again = over_network
             && self.depth == Depth::All
-            && cause.is_some_and(|cause| !self.delivered.insert((cause, lane, content())));
-        let from = text("from").map(|name| self.lane(name, kind_of(name)));
+            && cause.is_some_and(|cause| !self.delivered.insert((cause, lane, line.delivery_digest())));
+        let from = line.text(Field::From).map(|name| self.lane(name, kind_of(name)));
         let routine = is_routine(line, effects, caused);
         self.recording.events.push(Event {
             number,
@@ -191,13 +207,13 @@ impl Reader {
             cause,
             from,
             operation: operation.map(str::to_owned),
-            detail: line.without(&TOLD),
+            detail: line.write_without(TOLD, self.detail.clear()).as_str().to_owned(),
             routine,
             again,
             held: over_network && caused.is_some_and(|cause| cause.of_world),
         });
         let of_world = self.recording.lane(lane).kind == LaneKind::World;
-        self.causes.push(CauseState { routine, unmoved: line.get("now").is_none() && !effects.real, of_world });
+        self.causes.push(CauseState { routine, unmoved: !line.has(Field::Now) && !effects.real, of_world });
         self.numbers.push(number);
         self.now = at;
         if effects.lost {
@@ -217,16 +233,16 @@ impl Reader {
             self.clients(line, place);
         }
         if let Some(window) = &mut self.window {
-            window.advance(&mut self.recording);
+            window.advance(&mut self.recording, place, self.spans.down.last().is_some_and(|down| down.event == place));
         }
         Ok(())
     }
 
     /// The lane to which a line belongs.
-    fn owner(&mut self, line: &Object<'_>, kind: &str, operation: Option<&str>) -> LaneAt {
+    fn owner(&mut self, line: &Line, kind: &str, operation: Option<&str>) -> LaneAt {
         let name = match kind {
-            "dropped" | "held" => line.text("to"),
-            _ => line.text("node").or_else(|| line.text("client")).or_else(|| operation?.split('#').next()),
+            "dropped" | "held" => line.text(Field::To),
+            _ => line.text(Field::Node).or_else(|| line.text(Field::Client)).or_else(|| Some(before(operation?, b'#'))),
         };
         match name {
             Some(name) => self.lane(name, kind_of(name)),
@@ -235,12 +251,15 @@ impl Reader {
     }
 
     pub(super) fn lane(&mut self, name: &str, kind: LaneKind) -> LaneAt {
-        let lanes = &mut self.recording.lanes;
-        let place = lanes.iter().position(|lane| lane.name == name && lane.kind == kind).unwrap_or_else(|| {
-            lanes.push(Lane { name: name.to_owned(), kind });
-            lanes.len() - 1
-        });
-        LaneAt(place as u32)
+        let number = self.lane_names.name(name).0 as usize;
+        if number == self.lanes.len() {
+            self.lanes.push([None; 3]);
+        }
+        *self.lanes[number][kind as usize].get_or_insert_with(|| {
+            self.recording.lanes.push(Lane { name: name.to_owned(), kind });
+            self.states.push(Vec::new());
+            LaneAt(self.recording.lanes.len() as u32 - 1)
+        })
     }
 
     /// The index of the event with this number.
@@ -249,6 +268,9 @@ impl Reader {
         // Numbers increase, and most causes are recent.
         let first =
             (numbers.len().checked_sub(1)? as u64).saturating_sub(numbers.last()?.checked_sub(number)?) as usize;
+        if numbers[first] == number {
+            return Some(Place(first as u32));
+        }
         numbers[first..].binary_search(&number).ok().map(|place| Place((first + place) as u32))
     }
 
@@ -310,6 +332,7 @@ impl Reader {
         }
         self.lane("world", LaneKind::World);
         self.recording.omitted = self.window.as_ref().map(Window::omitted).unwrap_or_default();
+        self.recording.reserve = self.window.and_then(Window::into_reserve);
         self.recording.traffic = self.tap.traffic();
         let Spans { faults, down, .. } = self.spans;
         (self.recording.faults, self.recording.down) = (faults, down);
@@ -323,18 +346,27 @@ impl Reader {
 }
 
 /// The name of what an event is about.
-fn label<'a>(line: &'a Object<'_>, kind: &str) -> Option<&'a str> {
-    let word = |name: &str| line.text(name)?.split([' ', '(', '{']).next();
+fn label<'a>(line: &'a Line, kind: &str) -> Option<&'a str> {
+    let word = |field: Field| {
+        let text = line.text(field)?;
+        Some(&text[..text.bytes().position(|byte| matches!(byte, b' ' | b'(' | b'{')).unwrap_or(text.len())])
+    };
     match kind {
-        "timer" | "command" => word(kind),
-        "fault" | "fault ends" => line.text("fault"),
-        _ => line.text("msg").or_else(|| word("op")),
+        "timer" => word(Field::Timer),
+        "command" => word(Field::Command),
+        "fault" | "fault ends" => line.text(Field::Fault),
+        _ => line.text(Field::Msg).or_else(|| word(Field::Op)),
     }
+}
+
+/// Returns a text up to its first such ASCII character.
+fn before(text: &str, end: u8) -> &str {
+    &text[..text.bytes().position(|byte| byte == end).unwrap_or(text.len())]
 }
 
 /// Owner of the lane with this name. Clients are called `c1`; nodes `n1`, or after their service.
 fn kind_of(name: &str) -> LaneKind {
-    if name.strip_prefix('c').is_some_and(|number| number.parse::<u64>().is_ok()) {
+    if name.as_bytes().first() == Some(&b'c') && name[1..].parse::<u64>().is_ok() {
         LaneKind::Client
     } else {
         LaneKind::Node

@@ -1,6 +1,6 @@
 //! Which events are routine: they recur and change nothing.
 
-use shaketable_sim::trace::json::{self, Object};
+use shaketable_sim::trace::{Effect, Field, Line, json};
 
 /// The effects of an event, as far as they matter for routine.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -17,44 +17,43 @@ pub(super) struct EffectKinds {
 
 /// Whether a textual effect is a record of the `log` or `tracing` crate.
 pub(crate) fn is_log_record(text: &str) -> bool {
-    ["TRACE ", "DEBUG ", "INFO ", "WARN ", "ERROR "].iter().any(|level| text.starts_with(level))
+    text.as_bytes().first().is_some_and(u8::is_ascii_uppercase)
+        && ["TRACE ", "DEBUG ", "INFO ", "WARN ", "ERROR "].iter().any(|level| text.starts_with(level))
 }
 
 /// Beginnings of the textual effects that leave nothing behind: timers and rejections.
 const TRANSIENT: [&str; 3] = ["set timer ", "cancel timer ", "reject "];
 
 /// Classifies the effects of an event.
-pub(super) fn effects(line: &Object<'_>) -> EffectKinds {
+pub(super) fn effects(line: &Line) -> EffectKinds {
     let mut effects = EffectKinds::default();
-    for effect in json::items(line.get("effects").unwrap_or_default()) {
-        match (Object::split(effect), json::string(effect)) {
-            (Some(send), _) if send.get("routine") == Some("true") => {}
-            (Some(send), _) if send.get("send").is_some() => effects.sends = true,
-            (_, Some(text)) if is_log_record(&text) => {
-                effects.logs |= !text.starts_with("TRACE") && !text.starts_with("DEBUG");
-            }
-            (_, Some(text)) if text.starts_with('…') => effects.lost |= text == "…lost",
-            (_, Some(text)) if TRANSIENT.iter().any(|it| text.starts_with(it)) => {}
-            (_, Some(text)) if text.contains("set timer ") => {}
-            _ => effects.real = true,
+    line.for_each_effect(&mut |effect| match effect {
+        Effect::RoutineSend(_) => {}
+        Effect::Send(_) => effects.sends = true,
+        Effect::Note(text) if is_log_record(text) => {
+            effects.logs |= !text.starts_with("TRACE") && !text.starts_with("DEBUG");
         }
-    }
+        Effect::Note(text) if text.starts_with("…") => effects.lost |= text == "…lost",
+        Effect::Note(text) if effects.real || TRANSIENT.iter().any(|it| text.starts_with(it)) => {}
+        Effect::Note(text) if json::contains(text, "set timer ") => {}
+        Effect::Note(_) | Effect::Other(_) => effects.real = true,
+    });
     effects
 }
 
 /// Whether an event is routine. `cause` describes the event that caused it.
-pub(super) fn is_routine(line: &Object<'_>, effects: EffectKinds, cause: Option<CauseState>) -> bool {
-    let unmoved = line.get("now").is_none();
-    match line.text("kind") {
-        _ if effects.logs || line.get("panic").is_some() => false,
+pub(super) fn is_routine(line: &Line, effects: EffectKinds, cause: Option<CauseState>) -> bool {
+    let unmoved = !line.has(Field::Now);
+    match line.text(Field::Kind) {
+        _ if effects.logs || line.has(Field::Panic) => false,
         Some("message" | "own") => {
             let answers_routine = cause.is_some_and(|cause| cause.routine && cause.unmoved);
-            line.get("routine") == Some("true") || answers_routine && unmoved && !effects.real && !effects.sends
+            line.json(Field::Routine) == Some("true") || answers_routine && unmoved && !effects.real && !effects.sends
         }
         Some("timer" | "synced") => unmoved && !effects.real && !effects.sends,
         // A rejected client tries one node after another with the same operation.
-        Some("answer") => line.text("ret") == Some("rejected"),
-        Some("request") => unmoved && !effects.real && !effects.sends && line.get("effects").is_some(),
+        Some("answer") => line.text(Field::Ret) == Some("rejected"),
+        Some("request") => unmoved && !effects.real && !effects.sends && line.has(Field::Effects),
         Some("dropped" | "held") => cause.is_some_and(|cause| cause.routine && cause.unmoved),
         _ => false,
     }

@@ -46,6 +46,23 @@ fn tree(places: impl IntoIterator<Item = Place>) -> BTreeSet<Place> {
     tree
 }
 
+impl Filter {
+    /// Returns whether an event meets the conditions that need no other events.
+    pub fn accepts(&self, event: &Event) -> bool {
+        (self.routine || !event.routine) && self.matches(event)
+    }
+
+    fn matches(&self, event: &Event) -> bool {
+        (self.lanes.is_empty() || self.lanes.contains(&event.lane))
+            && (self.kinds.is_empty() || self.kinds.contains(&event.kind))
+            && (self.labels.is_empty() && self.keys.is_empty()
+                || event.label.is_some_and(|label| self.labels.contains(&label))
+                || self.keys.iter().any(|key| mentions(&event.detail, key)))
+            && self.from.is_none_or(|from| event.at >= from)
+            && self.to.is_none_or(|to| event.at <= to)
+    }
+}
+
 impl Recording {
     /// Returns the selected events, in order.
     pub fn select(&self, filter: &Filter) -> Vec<Place> {
@@ -53,14 +70,7 @@ impl Recording {
         let operation = filter.operation.as_ref().map(|id| tree(self.of_operation(id)));
         let wanted = |(place, event): &(Place, &Event)| {
             let asked_for = filter.slice.is_some_and(|slice| slice.of == *place);
-            (filter.routine || !event.routine || asked_for)
-                && (filter.lanes.is_empty() || filter.lanes.contains(&event.lane))
-                && (filter.kinds.is_empty() || filter.kinds.contains(&event.kind))
-                && (filter.labels.is_empty() && filter.keys.is_empty()
-                    || event.label.is_some_and(|label| filter.labels.contains(&label))
-                    || filter.keys.iter().any(|key| mentions(&event.detail, key)))
-                && filter.from.is_none_or(|from| event.at >= from)
-                && filter.to.is_none_or(|to| event.at <= to)
+            (filter.accepts(event) || asked_for && filter.matches(event))
                 && [&slice, &operation].into_iter().flatten().all(|places| places.contains(place))
         };
         self.placed().filter(wanted).map(|(place, _)| place).collect()

@@ -1,8 +1,6 @@
 //! Reads a trace one event at a time, for output that needs no later events.
 
-use std::fmt::Write;
-
-use serde_json::Value;
+use shaketable_sim::trace::Line;
 
 use super::read::Depth;
 use super::{LaneKind, Place, Reader, Recording, Table, Unreadable};
@@ -35,14 +33,14 @@ impl Stream {
         Stream(reader)
     }
 
-    /// Reads a line like [`Reader::text`]. Returns its event; the header and footer have none.
+    /// Reads a line like [`Reader::read`]. Returns its event; the header and footer have none.
     ///
     /// # Errors
     /// If the line does not belong to a trace.
-    pub fn text(&mut self, line: &str) -> Result<Option<Streamed<'_>>, Unreadable> {
+    pub fn read(&mut self, line: &Line) -> Result<Option<Streamed<'_>>, Unreadable> {
         self.forget();
         let reader = &mut self.0;
-        reader.text(line)?;
+        reader.read(line)?;
         let Some(event) = reader.recording.events.first_mut() else { return Ok(None) };
         let cause = event.cause.take().map(|cause| reader.numbers[cause.0 as usize]);
         Ok(Some(Streamed { recording: &reader.recording, place: Place(0), cause }))
@@ -55,7 +53,7 @@ impl Stream {
         recording.lost.clear();
         if recording.values.words().len() > MAX_VALUES + states.len() * recording.fields.words().len() {
             let old: Table = std::mem::take(&mut recording.values);
-            for value in states.values_mut().flat_map(|state| state.values_mut()) {
+            for value in states.iter_mut().flatten().flatten() {
                 *value = recording.values.name(old.word(*value));
             }
         }
@@ -73,41 +71,5 @@ impl Stream {
             labels: all.labels,
             ..Recording::default()
         })
-    }
-}
-
-impl Streamed<'_> {
-    /// Appends the text of [`Recording::line`], without parsing the event's details.
-    pub fn write_json(&self, out: &mut String) {
-        let (recording, event) = (self.recording, self.recording.event(self.place));
-        let _ = write!(out, "{{\"t\":{},\"id\":{}", event.at.as_nanos(), event.number);
-        if let Some(cause) = self.cause {
-            let _ = write!(out, ",\"cause\":{cause}");
-        }
-        let mut field = |key: &str, text: Option<&str>| {
-            out.push_str(key);
-            match text {
-                Some(plain) if plain.bytes().all(|byte| byte.is_ascii_alphanumeric()) => {
-                    out.extend(["\"", plain, "\""])
-                }
-                other => out.push_str(&Value::from(other).to_string()),
-            }
-        };
-        field(",\"kind\":", Some(recording.kinds.word(event.kind)));
-        let lane = recording.lane(event.lane);
-        match lane.kind {
-            _ if recording.passes(event) => {}
-            LaneKind::Node => field(",\"node\":", Some(&lane.name)),
-            LaneKind::Client => field(",\"client\":", Some(&lane.name)),
-            LaneKind::World => {}
-        }
-        if let Some(from) = event.from {
-            field(",\"from\":", Some(&recording.lane(from).name));
-            field(",\"msg\":", event.label.map(|label| recording.labels.word(label)));
-        }
-        match event.detail.strip_prefix('{') {
-            Some(members) => out.extend([",", members]),
-            None => out.push('}'),
-        }
     }
 }

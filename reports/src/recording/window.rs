@@ -29,17 +29,37 @@ pub(super) struct Window {
     /// Sorted events whose neighbours keep their details.
     landmarks: Vec<Place>,
     omitted: Omitted,
+    /// The dropped details, while all of them fit into `room`.
+    reserve: Option<Vec<(Place, String)>>,
+    room: usize,
 }
 
 impl Window {
+    fn new(limit: usize, end: Place, landmarks: Vec<Place>) -> Window {
+        let (held, omitted) = (VecDeque::new(), Omitted::default());
+        Window { limit, bytes: 0, held, end, landmarks, omitted, reserve: None, room: 0 }
+    }
+
+    /// Returns the window that keeps the details which explain the violation, and `bytes` of those
+    /// before it. `None` if the recording has dropped none of them.
+    fn for_violation(first: &Recording, bytes: usize) -> Option<Window> {
+        let (dropped, shown) = (first.omitted.last?, first.violation()?.event?);
+        let landmarks = cause::landmarks(first);
+        let is_affected = landmarks.first()?.0.saturating_sub(NEAR) <= dropped.0;
+        is_affected.then(|| Window::new(bytes, Place(shown.0.saturating_add(10 * NEAR)), landmarks))
+    }
+
+    pub(super) fn into_reserve(self) -> Option<Vec<(Place, String)>> {
+        self.reserve
+    }
+
     pub(super) fn omitted(&self) -> Omitted {
         self.omitted
     }
 
-    /// Takes in the latest event of the recording.
-    pub(super) fn advance(&mut self, recording: &mut Recording) {
-        let place = Place(recording.events.len() as u32 - 1);
-        if recording.event(place).detail.is_empty() || self.is_pinned(recording, place) {
+    /// Takes in the next event of the recording, in which a node may stop.
+    pub(super) fn advance(&mut self, recording: &mut Recording, place: Place, has_stop: bool) {
+        if recording.event(place).detail.is_empty() || has_stop || self.is_pinned(recording, place) {
             return;
         }
         if place > self.end {
@@ -58,7 +78,16 @@ impl Window {
     /// Returns the size of the details.
     fn drop_details(&mut self, recording: &mut Recording, place: Place) -> usize {
         self.omitted = Omitted { count: self.omitted.count + 1, last: Some(place) };
-        std::mem::take(&mut recording.events[place.0 as usize].detail).len()
+        let detail = std::mem::take(&mut recording.events[place.0 as usize].detail);
+        let size = detail.len();
+        match (&mut self.reserve, self.room.checked_sub(size)) {
+            (Some(reserve), Some(room)) => {
+                reserve.push((place, detail));
+                self.room = room;
+            }
+            _ => self.reserve = None,
+        }
+        size
     }
 
     /// Faults, restarts and the logs of programs are rare, and a slice may use any of them.
@@ -68,7 +97,6 @@ impl Window {
         self.landmarks.get(next).is_some_and(|landmark| landmark.0.abs_diff(place.0) <= NEAR)
             || recording.lane(event.lane).kind == LaneKind::World
             || recording.kinds.word(event.kind) == "boot"
-            || recording.down.last().is_some_and(|down| down.event == place)
             || recording.about.protocol == "program" && event.detail.contains("\"log: ")
     }
 }
@@ -76,22 +104,57 @@ impl Window {
 impl Reader {
     /// Creates a reader that keeps only the last `bytes` of details, and those of rare events.
     pub fn with_last_details(bytes: usize) -> Reader {
-        Reader::with_window(bytes, Place(u32::MAX), Vec::new())
+        Reader::with_window(Window::new(bytes, Place(u32::MAX), Vec::new()))
     }
 
-    /// Returns a reader for a second pass, if the first one dropped details that explain the
-    /// violation. It keeps them, and `bytes` of those before the violation.
-    pub fn for_violation(first: &Recording, bytes: usize) -> Option<Reader> {
-        let (dropped, shown) = (first.omitted.last?, first.violation()?.event?);
-        let landmarks = cause::landmarks(first);
-        let is_affected = landmarks.first()?.0.saturating_sub(NEAR) <= dropped.0;
-        is_affected.then(|| Reader::with_window(bytes, Place(shown.0.saturating_add(10 * NEAR)), landmarks))
+    /// Sets aside up to `bytes` of the other details until [`Recording::focus_on_violation`], which
+    /// then needs no second pass.
+    #[must_use]
+    pub fn with_reserve(mut self, bytes: usize) -> Reader {
+        self.window.iter_mut().for_each(|window| (window.reserve, window.room) = (Some(Vec::new()), bytes));
+        self
     }
 
-    fn with_window(limit: usize, end: Place, landmarks: Vec<Place>) -> Reader {
+    fn with_window(window: Window) -> Reader {
         let mut reader = Reader::new();
-        reader.window =
-            Some(Window { limit, bytes: 0, held: VecDeque::new(), end, landmarks, omitted: Omitted::default() });
+        reader.window = Some(window);
         reader
+    }
+}
+
+impl Recording {
+    /// Regains the dropped details that explain the violation, and keeps `bytes` of those before
+    /// it. If they are not in reserve, returns a reader for a second pass over the trace.
+    pub fn focus_on_violation(&mut self, bytes: usize) -> Option<Reader> {
+        let reserve = self.reserve.take();
+        let mut window = Window::for_violation(self, bytes)?;
+        let Some(reserve) = reserve else { return Some(Reader::with_window(window)) };
+        for (place, detail) in reserve {
+            self.events[place.0 as usize].detail = detail;
+        }
+        for place in (0..self.events.len() as u32).map(Place) {
+            let has_stop = self.down.binary_search_by_key(&place, |down| down.event).is_ok();
+            window.advance(self, place, has_stop);
+        }
+        self.omitted = window.omitted;
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_crash_between_the_effects_of_a_handler_keeps_its_details() {
+        let mut reader = Reader::with_last_details(0);
+        let timer = |id: u64| json!({ "t": id, "id": id, "kind": "timer", "node": "n1", "timer": "Tick" });
+        let mut crash = timer(2);
+        crash["down"] = json!(["n1"]);
+        [json!({ "trace": 1 }), timer(1), crash].iter().for_each(|line| reader.line(line).unwrap());
+        let details = Vec::from_iter(reader.finish().unwrap().events.into_iter().map(|event| event.detail));
+        assert_eq!(details, ["", r#"{"timer":"Tick","down":["n1"]}"#]);
     }
 }

@@ -5,8 +5,8 @@
 //! - Events after the first difference are not compared, because all of them may follow from it.
 //!   For the rest of the run, only [outcomes](Later) are compared.
 
-use serde_json::Value;
 use shaketable_sim::base::text::and_more;
+use shaketable_sim::trace::json;
 
 use crate::recording::{Change, Event, Place, Recording};
 use crate::results::divergence::{Later, later};
@@ -99,9 +99,8 @@ struct EventText {
 impl EventText {
     fn of(recording: &Recording, place: usize) -> Option<EventText> {
         let event = recording.events.get(place)?;
-        let line = recording.line(event);
-        let effects =
-            line.get("effects").and_then(Value::as_array).into_iter().flatten().map(effect_sentence).collect();
+        let line = recording.line_text(event);
+        let effects = json::items(json::get(&line, "effects").unwrap_or_default()).map(effect_sentence).collect();
         let changes = recording
             .changes_of(Place(place as u32))
             .iter()
@@ -167,7 +166,7 @@ impl Difference {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::recording::tests::read;

@@ -56,7 +56,7 @@ fn seen_until(run: &Recording) -> Instant {
 fn faults(run: &Recording, common: usize, until: Instant) -> Vec<String> {
     let later = run.events.iter().skip(common).take_while(|event| event.at <= until);
     let all = later.filter(|event| run.kinds.word(event.kind) == "fault");
-    all.map(|event| format!("{}, at {}", event_sentence(&run.line(event)), event.at)).collect()
+    all.map(|event| format!("{}, at {}", event_sentence(&run.line_text(event)), event.at)).collect()
 }
 
 fn other_fault([one, other]: [Vec<String>; 2]) -> Option<Later> {

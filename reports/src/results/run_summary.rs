@@ -19,8 +19,7 @@ const MAX_OWNERS: usize = 8;
 /// The summary of a run.
 #[derive(Clone, Debug, Default)]
 pub struct RunSummary {
-    /// `None` without a recording.
-    timeline: Option<Vec<Entry>>,
+    timeline: Vec<Entry>,
     availability: Option<Availability>,
     /// The number of keys that each node stores at the end, if it reports that.
     ownership: Vec<(String, u64)>,
@@ -81,9 +80,8 @@ fn timeline(recording: &Recording) -> Vec<Entry> {
 }
 
 impl RunSummary {
-    /// Summarizes a run. A long one may have no recording.
-    pub fn new(recording: Option<&Recording>, availability: Option<Availability>) -> RunSummary {
-        let Some(recording) = recording else { return RunSummary { availability, ..RunSummary::default() } };
+    /// Summarizes a run. The recording of its outline is enough.
+    pub fn new(recording: &Recording, availability: Option<Availability>) -> RunSummary {
         let mut owners: Map<LaneAt, u64> = Map::new();
         for (change, count) in changes(recording, "stored-keys") {
             owners.insert(recording.event(change.event).lane, count.parse().unwrap_or(0));
@@ -94,7 +92,7 @@ impl RunSummary {
             now.parse().unwrap_or(0_u64).saturating_sub(before)
         };
         RunSummary {
-            timeline: Some(timeline(recording)),
+            timeline: timeline(recording),
             availability,
             ownership: owners.iter().map(|(lane, count)| (recording.lane(*lane).name.clone(), *count)).collect(),
             keys_moved: changes(recording, "keys-received").map(increase).fold(0, u64::saturating_add),
@@ -104,7 +102,7 @@ impl RunSummary {
     /// Adds the commands that nodes have ignored or aborted to the timeline.
     #[must_use]
     pub fn with_dropped_commands(mut self, commands: &[DroppedCommand]) -> RunSummary {
-        let Some(timeline) = &mut self.timeline else { return self };
+        let timeline = &mut self.timeline;
         timeline.extend(commands.iter().map(|&DroppedCommand { at, kind, node, is_aborted, remedy }| {
             let (kind, text) = match node {
                 Some(node) if is_aborted => ("aborted", format!("{node} aborts the membership change; {remedy}")),
@@ -159,9 +157,7 @@ impl RunSummary {
 
     /// Returns at most the last `entries` of the timeline, each with its event.
     pub(crate) fn timeline_lines(&self, entries: usize) -> Vec<(Option<Place>, String)> {
-        let Some(timeline) = &self.timeline else {
-            return vec![(None, "omitted for such a long run; its page has it".to_owned())];
-        };
+        let timeline = &self.timeline;
         // The note on omitted entries takes a line itself.
         let omitted = if timeline.len() > entries { timeline.len() - entries + 1 } else { 0 };
         let line = |Entry { event, at, text, until, .. }: &Entry| {

@@ -30,7 +30,7 @@ pub(crate) fn add_pledges(recording: &mut Recording) {
         let new = |field| changes.iter().find(|it| Some(it.field) == field).map(|it| recording.values.word(it.value));
         *epoch = new(epoch_field).and_then(|epoch| epoch.parse().ok()).unwrap_or(*epoch);
         *value = new(field).unwrap_or(value);
-        let cell = recording.data.cell((*value != "none").then(|| Cell::new(*epoch, "").version(value)));
+        let cell = recording.data.cell((*value != "none").then(|| Cell::new(*epoch, "").version(value)).as_ref());
         recording.data.edits.push((event, Edit::Pledge(pledge, cell)));
     }
     recording.data.edits.compact_sort_by_key(|(event, _)| *event);

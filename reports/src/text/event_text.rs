@@ -1,11 +1,15 @@
-//! Events in words: describes a line of a trace.
+//! Events in words: describes a line of a trace, from its compact JSON.
+
+use std::borrow::Cow;
 
 use serde_json::Value;
 use shaketable_sim::base::text::{and_more, first_chars};
+use shaketable_sim::trace::json::{self, Object, Writer};
 
 use crate::cause::faults::without_defaults;
 use crate::recording::routine::is_log_record;
-use crate::text::counted;
+use crate::recording::{Place, Recording};
+use crate::text::{counted, visible};
 
 /// How much of an event a description contains.
 #[derive(Clone, Copy, Debug)]
@@ -29,40 +33,72 @@ pub(crate) const COMMANDS: [&str; 3] = ["campaign", "reconfigure", "transfer"];
 /// Describes an event, one sentence each: what happened, the new state of the node if it changed,
 /// and its effects.
 pub fn describe_event(line: &Value, length: Length) -> Vec<String> {
+    describe_line(&line.to_string(), length)
+}
+
+fn describe_line(line: &str, length: Length) -> Vec<String> {
+    let line = &split(line);
     let mut words = vec![event_sentence_at(line, length)];
     if let Some(now) = line.get("now") {
-        let node = text(line, "node");
         let details = line.get("details").map(|details| format!(", {}", plain(details))).unwrap_or_default();
-        words.push(format!("{node} now has {}{details}", plain(now)));
+        words.push(format!("{} now has {}{details}", text(line, "node"), plain(now)));
     }
-    let effects = line.get("effects").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
     // Log records have a limit of their own, so that they do not hide the effects.
-    let (logs, effects): (Vec<&Value>, _) =
-        effects.iter().partition(|effect| effect.as_str().is_some_and(is_log_record));
-    for group in [logs, effects] {
+    let mut groups = [Vec::new(), Vec::new()];
+    for effect in items(line, "effects") {
+        groups[usize::from(!effect.strip_prefix('"').is_some_and(is_log_record))].push(effect);
+    }
+    for group in &groups {
         let mut count = 0_usize;
         for effect in group {
             // A test runner prints its whole report in one event, and its failures come last.
-            let is_command_output = effect.as_str().is_some_and(|text| text.starts_with("log: ["));
+            let is_command_output = effect.starts_with("\"log: [");
             count += usize::from(!is_command_output);
-            words.extend((is_command_output || count <= length.effects).then(|| effect_sentence_at(effect, length)));
+            if is_command_output || count <= length.effects {
+                words.push(effect_sentence_at(effect, length));
+            }
         }
         words.extend(and_more("… ", count, length.effects));
     }
     words
 }
 
-/// Describes what happened, in one sentence.
-pub(crate) fn event_sentence(line: &Value) -> String {
-    event_sentence_at(line, Length::BRIEF)
+impl Recording {
+    /// Appends the lines of an event in a listing: its time and number, what happened, the changes
+    /// of its node, and its effects. `cause` is the number of its cause.
+    pub fn write_listing(&self, place: Place, cause: Option<u64>, length: Length, out: &mut Writer) {
+        const INDENT: &str = "                          ";
+        let event = self.event(place);
+        let words = describe_line(&self.line_text(event), length);
+        out.format(format_args!("{:>14}  #{:<7} ", event.at, event.number)).raw(&visible(&words[0]));
+        if let Some(cause) = cause {
+            out.raw("  (caused by #").number(cause).char(')');
+        }
+        for (index, change) in self.changes_of(place).iter().enumerate() {
+            match index {
+                0 => out.char('\n').raw(INDENT).raw(&self.lane(event.lane).name).raw(": "),
+                _ => out.raw(", "),
+            };
+            out.raw(&visible(&self.told(change)));
+        }
+        for word in &words[1..] {
+            out.char('\n').raw(INDENT).raw(&visible(word));
+        }
+        out.char('\n');
+    }
 }
 
-fn event_sentence_at(line: &Value, length: Length) -> String {
+/// Describes what happened, in one sentence.
+pub(crate) fn event_sentence(line: &str) -> String {
+    event_sentence_at(&split(line), Length::BRIEF)
+}
+
+fn event_sentence_at(line: &Object<'_>, length: Length) -> String {
     let content = |body| content_at(body, length);
     // The machine of a hosted client has the events of a node.
     let of = |key| text(line, if key == "node" && line.get(key).is_none() { "client" } else { key });
     let is_packet = line.get("says").is_some();
-    match of("kind").as_str() {
+    match &*of("kind") {
         "message" if is_packet => format!("{} receives from {}: {}", of("node"), of("from"), packet(line, length)),
         "dropped" if is_packet => {
             format!("a packet from {} to {} is dropped ({}): {}", of("from"), of("to"), of("why"), of("says"))
@@ -99,15 +135,15 @@ fn event_sentence_at(line: &Value, length: Length) -> String {
 
 /// Describes a fault in a few words: its kind, its target if that is nodes, and what a crash
 /// destroyed.
-pub(crate) fn fault_summary(line: &Value) -> String {
+pub(crate) fn fault_summary(line: &str) -> String {
+    let line = &split(line);
     let (fault, what) = (text(line, "fault"), text(line, "what"));
-    let whom = what.strip_prefix("{ node = ").and_then(first_value).filter(|_| !COMMANDS.contains(&fault.as_str()));
+    let whom = what.strip_prefix("{ node = ").and_then(first_value).filter(|_| !COMMANDS.contains(&&*fault));
     let Some(whom) = whom else { return format!("{fault} = {what}") };
-    let effects = line.get("effects").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
     let (mut records, mut disks) = (0, 0);
-    for effect in effects.iter().filter(|effect| effect.get("loses").is_some()) {
-        records += effect.get("unsynced").and_then(Value::as_array).map_or(0, |unsynced| unsynced.len() as u64);
-        disks += u64::from(effect.get("durable").and_then(Value::as_u64) > Some(0));
+    for effect in items(line, "effects").map(split).filter(|effect| effect.get("loses").is_some()) {
+        records += items(&effect, "unsynced").count() as u64;
+        disks += u64::from(effect.number("durable") > Some(0));
     }
     let lost: Vec<String> = [(disks, "disk"), (records, "unsynced record")]
         .into_iter()
@@ -141,29 +177,32 @@ fn first_value(table: &str) -> Option<&str> {
 }
 
 /// Describes an effect, in one sentence.
-pub(crate) fn effect_sentence(asked: &Value) -> String {
+pub(crate) fn effect_sentence(asked: &str) -> String {
     effect_sentence_at(asked, Length::BRIEF)
 }
 
-fn effect_sentence_at(effect: &Value, length: Length) -> String {
+fn effect_sentence_at(json: &str, length: Length) -> String {
     let content = |body| content_at(body, length);
-    let Some(fields) = effect.as_object() else { return format!("→ {}", plain(effect)) };
-    if let Some(node) = fields.get("loses") {
+    let Some(effect) = &Object::split(json) else { return ["→ ", &plain(json)].concat() };
+    if let Some(node) = effect.get("loses") {
         return format!("→ {} loses {}", plain(node), loss_text(effect, length));
     }
-    match (fields.get("send"), fields.get("write"), fields.get("request")) {
-        (Some(to), _, _) if fields.contains_key("says") => format!("→ sends {}: {}", plain(to), packet(effect, length)),
-        (Some(to), _, _) => format!("→ sends {} {}: {}", plain(to), text(effect, "msg"), content(fields.get("body"))),
+    match (effect.get("send"), effect.get("write"), effect.get("request")) {
+        (Some(to), _, _) if effect.get("says").is_some() => {
+            format!("→ sends {}: {}", plain(to), packet(effect, length))
+        }
+        (Some(to), _, _) => format!("→ sends {} {}: {}", plain(to), text(effect, "msg"), content(effect.get("body"))),
         (_, Some(record), _) => format!("→ writes {}", record_at(record, length)),
         (_, _, Some(to)) => format!("→ sends {} request {} ({})", plain(to), text(effect, "op"), text(effect, "id")),
-        _ => format!("→ {}", content(Some(effect))),
+        _ => format!("→ {}", content(Some(json))),
     }
 }
 
 /// The label of a packet with its ports. The full length adds its header and payload.
-fn packet(message: &Value, length: Length) -> String {
-    let (says, header) = (text(message, "says"), text(&message["body"], "packet"));
-    match message["body"]["data"].as_str() {
+fn packet(message: &Object<'_>, length: Length) -> String {
+    let body = &split(message.get("body").unwrap_or_default());
+    let (says, header) = (text(message, "says"), text(body, "packet"));
+    match body.text("data") {
         _ if length.content < usize::MAX => {
             format!("{says}  [{}]", header.split(' ').take(2).collect::<Vec<_>>().join(" "))
         }
@@ -173,16 +212,16 @@ fn packet(message: &Value, length: Length) -> String {
 }
 
 /// Describes what a crash removed from a disk.
-fn loss_text(effect: &Value, length: Length) -> String {
-    let unsynced = effect.get("unsynced").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
+fn loss_text(effect: &Object<'_>, length: Length) -> String {
+    let unsynced = Vec::from_iter(items(effect, "unsynced"));
     let mut what: Vec<String> = unsynced.iter().take(length.effects).map(|record| record_at(record, length)).collect();
-    if let (Some(first), Some(true)) = (what.first_mut(), effect.get("torn").and_then(Value::as_bool)) {
+    if let (Some(first), Some("true")) = (what.first_mut(), effect.get("torn")) {
         first.push_str(" (torn: a damaged record remains)");
     }
     what.extend(and_more("", unsynced.len(), length.effects));
     let what = what.join("; ");
     let count = unsynced.len();
-    match (effect.get("durable").and_then(Value::as_u64).unwrap_or(0), count) {
+    match (effect.number("durable").unwrap_or(0), count) {
         (0, _) => format!("its unsynced writes ({count}): {what}"),
         (durable, 0) => format!("its disk, with {}", counted(durable, "record")),
         (durable, _) => {
@@ -191,47 +230,76 @@ fn loss_text(effect: &Value, length: Length) -> String {
     }
 }
 
-fn text(line: &Value, key: &str) -> String {
-    line.get(key).map(plain).unwrap_or_default()
+fn split(json: &str) -> Object<'_> {
+    Object::split(json).unwrap_or_default()
+}
+
+fn items<'a>(object: &Object<'a>, key: &str) -> json::Items<'a> {
+    json::items(object.get(key).unwrap_or_default())
+}
+
+fn text<'a>(object: &'a Object<'_>, key: &str) -> Cow<'a, str> {
+    object.text(key).map_or_else(|| object.get(key).map(plain).unwrap_or_default(), Cow::Borrowed)
 }
 
 /// The content of a message or record, without its name, in readable length.
-pub(crate) fn content(body: Option<&Value>) -> String {
+pub(crate) fn content(body: Option<&str>) -> String {
     content_at(body, Length::BRIEF)
 }
 
 /// A record with its kind. Without it, erasing a key would look like writing it.
-fn record_at(record: &Value, length: Length) -> String {
-    match record.as_object().map(|fields| fields.keys().next()) {
-        Some(Some(kind)) => format!("{kind}: {}", content_at(Some(record), length)),
-        _ => content_at(Some(record), length),
+fn record_at(record: &str, length: Length) -> String {
+    match json::members(record).next() {
+        Some((kind, _)) => format!("{}: {}", plain(kind), content_at(Some(record), length)),
+        None => content_at(Some(record), length),
     }
 }
 
-fn content_at(body: Option<&Value>, length: Length) -> String {
-    let body = body.map_or(String::new(), |body| match body.as_object() {
-        Some(fields) if fields.len() == 1 => fields.values().map(plain).collect(),
-        _ => plain(body),
-    });
-    first_chars(&body, length.content)
+fn content_at(body: Option<&str>, length: Length) -> String {
+    let body = body.unwrap_or_default();
+    let mut members = json::members(body);
+    let content = plain(if let (Some((_, only)), None) = (members.next(), members.next()) { only } else { body });
+    if content.len() <= length.content { content.into_owned() } else { first_chars(&content, length.content) }
 }
 
 /// JSON without punctuation: `term 3, vote none`.
-fn plain(value: &Value) -> String {
-    match value {
-        Value::Null => "none".to_owned(),
-        Value::Bool(true) => "yes".to_owned(),
-        Value::Bool(false) => "no".to_owned(),
-        Value::Number(number) => number.to_string(),
-        Value::String(text) => text.clone(),
-        Value::Array(items) => format!("[{}]", items.iter().map(plain).collect::<Vec<_>>().join(", ")),
-        Value::Object(fields) => {
-            let field = |(key, value): (&String, &Value)| match value {
-                Value::Object(_) => format!("{key} ({})", plain(value)),
-                _ => format!("{key} {}", plain(value)),
-            };
-            fields.iter().map(field).collect::<Vec<_>>().join(", ")
+fn plain(value: &str) -> Cow<'_, str> {
+    json::string(value).unwrap_or_else(|| {
+        let mut out = Writer::with_capacity(value.len());
+        write_plain(value, &mut out, 0);
+        out.into_string().into()
+    })
+}
+
+fn write_plain<'w>(value: &str, out: &'w mut Writer, depth: usize) -> &'w mut Writer {
+    /// Deeper values stay JSON, so that none exhausts the stack.
+    const MAX_DEPTH: usize = 128;
+    let mut separator = "";
+    match value.as_bytes().first() {
+        Some(b'n') => out.raw("none"),
+        Some(b't') => out.raw("yes"),
+        Some(b'f') => out.raw("no"),
+        Some(b'"') => out.raw(&json::string(value).unwrap_or_default()),
+        Some(b'[') if depth < MAX_DEPTH => {
+            out.char('[');
+            for item in json::items(value) {
+                write_plain(item, out.raw(separator), depth + 1);
+                separator = ", ";
+            }
+            out.char(']')
         }
+        Some(b'{') if depth < MAX_DEPTH => {
+            for (key, field) in json::members(value) {
+                write_plain(key, out.raw(separator), depth);
+                match field.as_bytes()[0] {
+                    b'{' => write_plain(field, out.raw(" ("), depth + 1).char(')'),
+                    _ => write_plain(field, out.char(' '), depth + 1),
+                };
+                separator = ", ";
+            }
+            out
+        }
+        _ => out.raw(value),
     }
 }
 
@@ -240,6 +308,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    fn fault_summary(line: &Value) -> String {
+        super::fault_summary(&line.to_string())
+    }
 
     #[test]
     fn the_output_of_a_command_is_never_cut() {
@@ -270,7 +342,9 @@ mod tests {
     #[test]
     fn what_a_crash_has_taken_is_told() {
         let loses = |unsynced: Value, durable: u64, torn: bool| {
-            effect_sentence(&json!({ "loses": "n2", "unsynced": unsynced, "durable": durable, "torn": torn }))
+            effect_sentence(
+                &json!({ "loses": "n2", "unsynced": unsynced, "durable": durable, "torn": torn }).to_string(),
+            )
         };
         let entry = json!({ "entry": { "term": 2, "index": 7 } });
         assert_eq!(

@@ -53,6 +53,10 @@ pub use style::{Style, Tint, also_in_lines, counted, grouped};
 /// Returns a text in which control characters, and those that XML forbids, are written as Rust
 /// writes them: `\n`, `\u{1b}`. It is one line, and no terminal takes it for a command.
 pub fn visible(text: &str) -> String {
+    // Every character that is escaped begins with one of these bytes.
+    if !text.as_bytes().iter().any(|byte| matches!(byte, ..b' ' | 0x7f | 0xc2 | 0xef)) {
+        return text.to_owned();
+    }
     let mut shown = String::with_capacity(text.len());
     for letter in text.chars() {
         match letter.is_control() || matches!(letter, '\u{fffe}' | '\u{ffff}') {

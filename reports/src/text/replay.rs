@@ -70,7 +70,7 @@ pub fn brief_replay(replayed: &Replayed, recording: &Recording, columns: usize, 
             let has_captions = brevity < Brevity::NoCaptions || explanation.summary.scope.is_some();
             super::figure::figure(&figure, columns, has_captions, style) + "\n"
         });
-        let summary = RunSummary::new(Some(recording), recording.availability.clone());
+        let summary = RunSummary::new(recording, recording.availability.clone());
         let summary =
             if figure.is_none() && brevity == Brevity::Full { summary.rows(BRIEF_TIMELINE) } else { Vec::new() };
         let parts = if brevity == Brevity::Full { Parts::Run } else { Parts::Identity };

@@ -4,16 +4,16 @@
 //! A message is drawn at its arrival. The text beside the diagram says what happened and what
 //! changed, so the diagram is readable without colours and in a narrow window.
 
-use serde_json::Value;
 use shaketable_sim::base::id::{ClientId, NodeId};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::base::text::truncate;
 use shaketable_sim::base::time::Instant;
+use shaketable_sim::trace::json::{self, Object, Writer};
 
 use crate::cause::contents;
 use crate::collect::CollectSorted;
-use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Operation, Place, Recording, Stop};
+use crate::recording::{Change, Down, Event, LaneAt, LaneKind, Lost, Operation, Place, Recording, Stop};
 use crate::text::event_text::{event_sentence, fault_summary};
 use crate::text::{Style, Tint, counted, visible, width};
 
@@ -38,6 +38,7 @@ pub fn spacetime(recording: &Recording, events: &[Place], columns: usize, style:
     let mut text = picture.heading();
     let mut last: Option<Place> = None;
     for &place in events {
+        picture.stop_until(recording.event(place).at);
         let skipped = last.map_or(0, |last| place.0 - last.0 - 1);
         if skipped > 0 {
             text += &picture.skipped(skipped, place);
@@ -89,6 +90,10 @@ struct Picture<'a> {
     columns: usize,
     /// Nodes that consider themselves leader, and since when.
     leads: Map<LaneAt, Instant>,
+    /// By lane, the latest stop so far, and the beginning of the latest crash.
+    stops: Vec<(Option<&'a Down>, Option<Instant>)>,
+    /// Number of stops processed so far.
+    seen_stops: usize,
     /// Number of state changes processed so far.
     seen: usize,
     /// Operations by their ids.
@@ -115,7 +120,19 @@ impl<'a> Picture<'a> {
             lanes.into_iter().enumerate().map(|(place, lane)| (lane, place * lane_width + lane_width / 2)).collect();
         let ended = recording.operations.iter().filter_map(|operation| Some((operation.to?, operation))).collect_map();
         let operations = recording.operations.iter().map(|operation| (operation.id.as_str(), operation)).collect_map();
-        Picture { recording, at, lane_width, columns, leads: Map::new(), seen: 0, operations, ended }
+        let stops = vec![(None, None); recording.lanes.len()];
+        Picture {
+            recording,
+            at,
+            lane_width,
+            columns,
+            leads: Map::new(),
+            stops,
+            seen_stops: 0,
+            seen: 0,
+            operations,
+            ended,
+        }
     }
 
     fn heading(&self) -> String {
@@ -142,17 +159,10 @@ impl<'a> Picture<'a> {
         let now = self.recording.event(place).at;
         let mut cells = self.empty();
         for (&lane, &at) in self.at.iter() {
-            let stopped = self
-                .recording
-                .down
-                .iter()
-                .rev()
-                .find(|down| down.lane == lane && down.from <= now && down.to.is_none_or(|to| to > now));
+            let (latest, crash) = self.stops[lane.0 as usize];
+            let stopped = latest.filter(|down| down.to.is_none_or(|to| to > now));
             // A node that crashed in the meantime is no longer leader.
-            let crashed = |since: &Instant| {
-                let of_lane = self.recording.down.iter().filter(|down| down.lane == lane && down.why == Stop::Crash);
-                of_lane.into_iter().any(|down| down.from >= *since && down.from <= now)
-            };
+            let crashed = |since: &Instant| crash >= Some(*since);
             let line = match (stopped.map(|down| down.why), self.leads.get(&lane)) {
                 (Some(Stop::Crash), _) => ' ',
                 (Some(Stop::Pause), _) => '┊',
@@ -162,6 +172,15 @@ impl<'a> Picture<'a> {
             put(&mut cells, at, line);
         }
         cells
+    }
+
+    /// Processes the stops up to a time.
+    fn stop_until(&mut self, now: Instant) {
+        while let Some(down) = self.recording.down.get(self.seen_stops).filter(|down| down.from <= now) {
+            let (latest, crash) = &mut self.stops[down.lane.0 as usize];
+            (*latest, *crash) = (Some(down), if down.why == Stop::Crash { Some(down.from) } else { *crash });
+            self.seen_stops += 1;
+        }
     }
 
     /// Processes the state changes up to an event.
@@ -203,7 +222,8 @@ impl<'a> Picture<'a> {
                 on.for_each(|at| put(&mut cells, *at, '▒'));
             }
         }
-        for down in self.recording.down.iter().filter(|down| down.event == place && down.why == Stop::Crash) {
+        let stops = self.recording.down[..self.seen_stops].iter().rev().take_while(|down| down.event >= place);
+        for down in stops.filter(|down| down.event == place && down.why == Stop::Crash) {
             self.at.get(&down.lane).inspect(|at| put(&mut cells, **at, '✗'));
         }
         self.line(&event.at.to_string(), cells, &self.note(place, event, kind))
@@ -228,17 +248,20 @@ impl<'a> Picture<'a> {
     }
 
     fn line(&self, time: &str, cells: Vec<char>, note: &str) -> String {
-        let drawn: String = cells.into_iter().collect();
-        let room = self.columns.saturating_sub(TIME + 2 + width(&drawn) + 2).max(NOTE_MIN);
-        let note = truncate(&visible(note), room);
-        format!("{time:>TIME$}  {drawn}  {note}").trim_end().to_owned() + "\n"
+        let room = self.columns.saturating_sub(TIME + 2 + cells.len() + 2).max(NOTE_MIN);
+        let mut line = Writer::with_capacity(3 * self.columns);
+        line.format(format_args!("{time:>TIME$}  "));
+        for cell in &cells {
+            line.char(*cell);
+        }
+        [line.raw("  ").raw(&truncate(&visible(note), room)).as_str().trim_end(), "\n"].concat()
     }
 
     /// Describes what happened and what it changed.
     fn note(&self, place: Place, event: &Event, kind: &str) -> String {
         let recording = self.recording;
         let label = event.label.map_or("", |label| recording.labels.word(label));
-        let line = recording.line(event);
+        let (line, detail) = (|| recording.line_text(event), Object::split(&event.detail).unwrap_or_default());
         let what = match (kind, &event.operation) {
             ("ask" | "answer" | "request" | "give-up", Some(id)) => {
                 let operation = id.split('.').next().and_then(|id| self.operations.get(&id));
@@ -264,17 +287,17 @@ impl<'a> Picture<'a> {
                     (_, None) => label.to_owned(),
                 }
             }
-            ("message", _) if line.get("says").is_some() => {
-                format!("{}{}", contents::label(&line), if event.again { ", duplicate" } else { "" })
+            ("message", _) if detail.get("says").is_some() => {
+                format!("{}{}", contents::label(&recording.line(event)), if event.again { ", duplicate" } else { "" })
             }
             ("message" | "own", _) => {
-                let contents = contents::body(&line, CONTENTS_MAX);
+                let contents = contents::of_message(event.from.map_or("", |_| label), detail.get("body"), CONTENTS_MAX);
                 let contents = if contents.is_empty() { contents } else { format!(" ({contents})") };
                 format!("{label}{contents}{}", if event.again { ", duplicate" } else { "" })
             }
             ("timer" | "command", _) => format!("{kind} {label}"),
-            ("fault", _) => fault_summary(&line),
-            _ => event_sentence(&line),
+            ("fault", _) => fault_summary(&line()),
+            _ => event_sentence(&line()),
         };
         let changes = recording.changes_of(place);
         let leads = |change: &Change| {
@@ -290,9 +313,10 @@ impl<'a> Picture<'a> {
                 format!("{} {value}", recording.fields.displayed(field))
             }
         });
-        let effects = line.get("effects").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
-        let reached = effects.iter().filter_map(|effect| effect.as_str()?.strip_prefix("reached "));
-        let told: Vec<String> = told.chain(reached.map(|what| format!("reaches {what}"))).collect();
+        let effects = detail.get("effects").filter(|effects| json::contains(effects, "\"reached "));
+        let notes = json::items(effects.unwrap_or_default()).filter_map(json::string);
+        let reached = notes.filter_map(|note| Some(format!("reaches {}", note.strip_prefix("reached ")?)));
+        let told: Vec<String> = told.chain(reached).collect();
         if told.is_empty() { what } else { format!("{what}: {}", told.join(", ")) }
     }
 }

@@ -23,7 +23,7 @@ use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::search::nearest::nearest;
-use crate::trace::traced_run::{TracedRun, is_trace, record, recorded};
+use crate::trace::traced_run::{Keep, Source, TracedRun, is_trace, record};
 
 #[derive(Args, Debug)]
 pub(crate) struct Diff {
@@ -70,6 +70,12 @@ pub(crate) struct Diff {
 
     #[command(flatten)]
     pub(crate) compose: ComposeOptions,
+}
+
+impl Diff {
+    fn keep(&self) -> Keep {
+        if self.page.is_some() { Keep::ALL } else { Keep::EVENTS }
+    }
 }
 
 /// The runs that are compared.
@@ -181,7 +187,7 @@ fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair
     let scenario = scenario.and_then(|scenario| scenario.without_sequence().by(args.which.strategy))?;
     let failed = failing(&scenario, args.which.seed)?;
     let run = &failed.run;
-    let one = record(Subject { scenario: &scenario, side: Side::Own }, run.seed, tables);
+    let one = record(Subject { scenario: &scenario, side: Side::Own }, run.seed, args.keep(), tables);
     let drawn = scenario.drawn(run.seed).into_owned();
     let deadline = Instant::now().checked_add(Duration::from_nanos(args.lasting.as_nanos()));
     let runner = Runner::new(Budget { deadline, stop: interrupt::handle_by_cancelling(), ..Budget::UNLIMITED });
@@ -210,7 +216,7 @@ fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair
         let exit = if interrupted { Exit::Interrupted } else { Exit::Inconclusive };
         return Err(Refusal(exit, format!("{what}\n   = help: {help}\n")));
     };
-    let mut other = record(Subject { scenario: &nearest.scenario, side: Side::Own }, run.seed, tables);
+    let mut other = record(Subject { scenario: &nearest.scenario, side: Side::Own }, run.seed, args.keep(), tables);
     let seed = args.which.seed.map_or(String::new(), |seed| format!(" --seed {seed}{}", args.which.strategy.option()));
     other.reproduce = command(&format!("diff {}{seed} --nearest", Selection::of(&args.one).arguments()));
     let mut notes = vec![format!("B is {}", nearest.how)];
@@ -222,12 +228,13 @@ fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair
 
 fn both(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair, Refusal> {
     let color = stderr_style(look.color) == Style::Color;
-    let one = recorded(&args.one, args.which.run(), Side::Own, tables, color)?;
+    let one = Source::open(&args.one, args.which.run(), Side::Own, tables, color)?.record(args.keep(), tables)?;
     let path = args.other.as_ref().unwrap_or(&args.one);
     let side = if args.reference { Side::Reference } else { Side::Own };
     // If the other file is another case, each run has the seed that it was recorded with.
     let seed = args.other_seed.or(args.which.seed);
-    let mut other = recorded(path, (seed, args.which.strategy), side, tables, color)?;
+    let mut other =
+        Source::open(path, (seed, args.which.strategy), side, tables, color)?.record(args.keep(), tables)?;
     if args.reference {
         // No other command runs only the reference.
         let seed = seed.map_or(String::new(), |seed| format!(" --seed {seed}{}", args.which.strategy.option()));

@@ -21,7 +21,7 @@ use crate::output::atomic_file::{can_write, write_atomic};
 use crate::output::destination::is_stream;
 use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::tables::Tables;
-use crate::trace::traced_run::recorded;
+use crate::trace::traced_run::{Keep, Source};
 
 #[derive(Args, Debug)]
 pub(crate) struct MetricsArgs {
@@ -132,7 +132,8 @@ pub(super) fn metrics(args: &MetricsArgs, look: &Look, tables: &Tables) -> io::R
     let error = |why: String| format!("error: {why}\n");
     let out = args.out.as_deref().filter(|out| *out != Path::new("-"));
     let done = prepare(args, out, look).map_err(error).and_then(|(names, rules)| {
-        let run = recorded(&args.path, args.which.run(), Side::Own, tables, stderr_style(look.color) == Style::Color)?;
+        let color = stderr_style(look.color) == Style::Color;
+        let run = Source::open(&args.path, args.which.run(), Side::Own, tables, color)?.record(Keep::EVENTS, tables)?;
         let text = written(&run.recording, &names, &rules, args, look).map_err(error)?;
         match out {
             Some(out) => write_atomic(out, &text).map(|()| String::new()).map_err(|why| error(unwritable(out, &why))),

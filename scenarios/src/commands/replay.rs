@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::columns::wrap;
+use shaketable_reports::recording::Recording;
 use shaketable_reports::{
     BEYOND_ASSUMPTIONS, Evidence, Exit, Judgement, Replayed, RunSummary, Side, Style, Tested, Tint, Verdicts,
     brief_replay, causal_slice, command, counted, explanation_json, not_checked, outcomes_junit, replay_heading,
@@ -16,10 +17,12 @@ use shaketable_reports::{
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::Verdict;
 use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::plan::Outline;
 use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkKind};
+use shaketable_sim::trace::Scope;
 use shaketable_verdicts::result;
 
 use super::shrink::OUT;
@@ -28,7 +31,7 @@ use crate::cases::replay::{Comparison, compare};
 use crate::cli::number::number_in;
 use crate::cli::{Format, Look, Which};
 use crate::debug::breakpoint::break_at;
-use crate::debug::inspection::{with_inspections, without_bug_in};
+use crate::debug::inspection::without_bug_in;
 use crate::debug::step;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
@@ -49,10 +52,7 @@ use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::sweep::judge_pass;
 use crate::trace::trace_writer::TraceFile;
-use crate::trace::traced_run::{Keep, Source, inspections, record_cached};
-
-/// A timeline needs a recording, which takes too much time and memory for a longer passing run.
-const MAX_RECORDED_EVENTS: u64 = 300_000;
+use crate::trace::traced_run::{Keep, Source, outline, record_cached};
 
 const NOTHING_TESTED: &str = "nothing tested";
 
@@ -125,13 +125,15 @@ pub(crate) struct Replay {
 pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
     let tables = &if args.stored { Tables { case_settings: CaseSettings::Stored, ..*tables } } else { *tables };
-    let (scenario, seed, traced_digest) = match open(args, tables, color) {
+    let (mut scenario, seed, traced_digest) = match open(args, tables, color) {
         Ok((Scenario { recorded: None, .. }, ..)) if args.stored => {
             return Ok(wrong("error: `--stored` needs a saved case\n"));
         }
         Ok(opened) => opened,
         Err(why) => return Ok(wrong(&why)),
     };
+    // The run of programs leaves its whole trace in the cache.
+    scenario.plan.outline = (!scenario.protocol.hosted).then_some(Outline::Timeline);
     let subject = Subject { scenario: &scenario, side: Side::Own };
     if let Some(event) = args.break_at {
         return debug(subject, Seed(seed), event, tables);
@@ -155,7 +157,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         violation.story.extend(subject.backtrace(&run));
     }
     if let Some(number) = args.step {
-        let traced = unlimited(record_cached(Runner::UNLIMITED, subject, Seed(seed), Keep::AsTraced, tables));
+        let traced = unlimited(record_cached(Runner::UNLIMITED, subject, Seed(seed), Keep::AS_TRACED, tables, None));
         // The debugger's run would be that of the file, and not the equivalent one that was found.
         let is_repeatable = found.is_none() && !scenario.protocol.hosted;
         return match step::report(&traced.recording, number, is_repeatable, stdout_style(look.color)) {
@@ -172,32 +174,16 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     {
         return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
     }
-    if let Some(path) = &args.trace {
-        let is_inspected = matches!(run.verdict, Verdict::Violation(_)) && !scenario.protocol.hosted;
-        let wanted = if is_inspected { inspections(subject, Seed(seed), tables) } else { Default::default() };
-        let traced =
-            TraceFile::create(path).and_then(|file| with_inspections(wanted, || file.record(subject, Seed(seed))));
-        if let Err(error) = traced {
-            return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
-        }
-    }
+    let recording = &match record(args, subject, &run, tables) {
+        Ok(recording) => recording,
+        Err(why) => return Ok(wrong(&why)),
+    };
     let has_failed = matches!(run.verdict, Verdict::Violation(_));
     // A missing event has no cause to draw, so its report has the timeline instead.
     let has_cause = matches!(&run.verdict, Verdict::Violation(violation) if violation.check != SEQUENCE);
     let told = has_cause && !to_stdout && !args.format.is_json();
-    let lists_suspects = has_failed && args.format.is_json() && scenario.protocol.hosted;
-    let keep = if args.page.is_some() { Keep::ForPage } else { Keep::AsTraced };
-    let recorded = (args.page.is_some() || told || lists_suspects || run.coverage.events <= MAX_RECORDED_EVENTS)
-        .then(|| unlimited(record_cached(Runner::UNLIMITED, subject, Seed(seed), keep, tables)));
-    if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
-        let text = recorded.page();
-        if let Err(error) = write_atomic(path, &text) {
-            return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
-        }
-    }
     let availability = subject.scenario.waits(&run).map(|waits| waits.availability(&run.history));
-    let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability)
-        .with_dropped_commands(&run.diagnosis.dropped_commands);
+    let summary = RunSummary::new(recording, availability).with_dropped_commands(&run.diagnosis.dropped_commands);
     let judged = judged(&scenario, &run, tables).filter(|_| result.wavering.is_none());
     let (passed, untested) =
         (judged.clone().filter(|it| it.outcome.is_good()), judged.filter(|it| !it.outcome.is_good()));
@@ -223,15 +209,18 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     };
     let exit = args.junit.write(exit, &|| outcomes_junit("replay", &[test()]));
     let json = || {
+        if !args.format.is_json() {
+            return Value::Null;
+        }
         let mut json = replayed_json(&result);
         json.get_mut("exit").into_iter().for_each(|code| *code = exit.code().into());
         json["summary"] = summary.json();
-        json["explanation"] = json!(recorded.as_ref().map(|run| explanation_json(&run.recording)));
-        json["figure"] = json!(recorded.as_ref().map(|run| run.recording.figure_json()));
+        json["explanation"] = explanation_json(recording);
+        json["figure"] = recording.figure_json();
         json["cause"] = cause.as_ref().map(ToString::to_string).into();
         json["minimal-faults"] = scenario.has_minimal_faults(&run).into();
-        if let Some(run) = recorded.as_ref().filter(|_| lists_suspects) {
-            json["suspect-requests"] = suspects_json(&run.recording);
+        if has_failed && scenario.protocol.hosted {
+            json["suspect-requests"] = suspects_json(recording);
         }
         json["not-checked"] = gaps(&scenario, &run).into();
         let mut evidence = json!({});
@@ -253,14 +242,15 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     };
     if to_stdout {
         tell(&args.format.select(&report(stderr_style(look.color)), json()));
-    } else if let Some(run) = recorded.as_ref().filter(|_| told && !args.full && !scenario.protocol.hosted)
-        && let Some(text) = brief_replay(&result, &run.recording, columns(None), stdout_style(look.color))
+    } else if told
+        && !args.full
+        && !scenario.protocol.hosted
+        && let Some(text) = brief_replay(&result, recording, columns(None), stdout_style(look.color))
     {
         print(&text)?;
     } else {
         let style = stdout_style(look.color);
-        let picture = recorded.as_ref().filter(|_| told).map(|run| {
-            let recording = &run.recording;
+        let picture = told.then(|| {
             let picture = causal_slice(recording, columns(None), style);
             let shown = recording.violation().and_then(|violation| violation.event);
             let states = shown.map(|event| states(recording, event, columns(None), style)).unwrap_or_default();
@@ -304,6 +294,31 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     Ok(exit)
 }
 
+/// Writes the trace and the page that `args` asks for. Returns the recording of the run: only its
+/// outline, unless a page or an explanation needs more. The run is traced at most once.
+fn record(args: &Replay, subject: Subject<'_>, run: &Run<AnyService>, tables: &Tables) -> Result<Recording, String> {
+    let unwritable = |path: &Path, error: io::Error| format!("error: cannot write {}: {error}\n", path.display());
+    let trace = args.trace.as_deref().unwrap_or(Path::new(""));
+    let mut file =
+        args.trace.as_deref().map(TraceFile::create).transpose().map_err(|error| unwritable(trace, error))?;
+    let has_failed = matches!(run.verdict, Verdict::Violation(_));
+    if !has_failed
+        && args.page.is_none()
+        && let Some(recording) = outline(subject, run, false)
+    {
+        file.map_or(Ok(()), |file| file.record(subject, run.seed)).map_err(|error| unwritable(trace, error))?;
+        return Ok(recording);
+    }
+    let keep = if args.page.is_some() { Keep::FOR_PAGE } else { Keep::AS_TRACED };
+    let keep = if has_failed { keep } else { keep.without_violation() };
+    let traced = unlimited(record_cached(Runner::UNLIMITED, subject, run.seed, keep, tables, file.as_mut()));
+    file.map_or(Ok(()), TraceFile::finish).map_err(|error| unwritable(trace, error))?;
+    if let Some(path) = &args.page {
+        write_atomic(path, &traced.page()).map_err(|error| unwritable(path, error))?;
+    }
+    Ok(traced.recording)
+}
+
 /// Returns the scenario and the seed to replay. A trace names both, and has the digest of its run.
 fn open(args: &Replay, tables: &Tables, color: bool) -> Result<(Scenario, u64, Option<String>), String> {
     let source = Source::open(&args.path, (args.which.seed, args.which.strategy), Side::Own, tables, color)?;
@@ -314,9 +329,9 @@ fn open(args: &Replay, tables: &Tables, color: bool) -> Result<(Scenario, u64, O
         return Err("error: a trace keeps the values of its run, so no option can replace them\n".to_owned());
     }
     let (mut first, mut last) = (None, String::new());
-    source.lines(&mut |line| {
-        first.get_or_insert_with(|| line.to_owned());
-        line.clone_into(&mut last);
+    source.lines(Scope::All, &mut |line| {
+        last = line.to_json();
+        first.get_or_insert_with(|| last.clone());
         Ok(())
     })?;
     let [header, footer] = [first.unwrap_or_default(), last].map(|line| line.parse::<Value>().unwrap_or_default());

@@ -1,8 +1,9 @@
-//! Asks a traced run to inspect some of its events.
+//! Tells a traced run how much to record, and which of its events to inspect.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use shaketable_sim::trace::Scope;
 use shaketable_sim::world::inspection::Inspection;
 
 /// By the number of the event.
@@ -12,22 +13,22 @@ pub(crate) type Inspections = BTreeMap<u64, Inspection>;
 #[derive(Default)]
 pub(super) struct Wanted {
     inspections: Inspections,
-    is_all_of_the_trace: bool,
+    scope: Scope,
 }
 
 thread_local! {
     pub(super) static WANTED: RefCell<Wanted> = RefCell::default();
 }
 
-/// Calls `run`. The lines of its traced run have the results of these inspections.
-pub(crate) fn with_inspections<T>(inspections: Inspections, run: impl FnOnce() -> T) -> T {
-    with(Wanted { inspections, is_all_of_the_trace: false }, run)
+/// Calls `run`. Its traced run records this much.
+pub(crate) fn with_scope<T>(scope: Scope, run: impl FnOnce() -> T) -> T {
+    with(Wanted { inspections: Inspections::new(), scope }, run)
 }
 
 /// Calls `run`. Its traced run has lines only for the results of these inspections, and costs about
 /// as much as an untraced one.
 pub(crate) fn with_only_inspections<T>(inspections: Inspections, run: impl FnOnce() -> T) -> T {
-    with(Wanted { inspections, is_all_of_the_trace: true }, run)
+    with(Wanted { inspections, scope: Scope::Inspections }, run)
 }
 
 fn with<T>(wanted: Wanted, run: impl FnOnce() -> T) -> T {
@@ -42,13 +43,13 @@ fn with<T>(wanted: Wanted, run: impl FnOnce() -> T) -> T {
 pub(crate) fn without_bug_in<T>(event: u64, run: impl FnOnce() -> T) -> T {
     let mut inspection = Inspection::default();
     inspection.is_without_bug = true;
-    with_inspections(Inspections::from([(event, inspection)]), run)
+    with_only_inspections(Inspections::from([(event, inspection)]), run)
 }
 
 pub(super) fn of_event(event: u64) -> Option<Inspection> {
     WANTED.with_borrow(|wanted| wanted.inspections.get(&event).cloned())
 }
 
-pub(super) fn wants_only_inspections() -> bool {
-    WANTED.with_borrow(|wanted| wanted.is_all_of_the_trace)
+pub(super) fn scope() -> Scope {
+    WANTED.with_borrow(|wanted| wanted.scope)
 }

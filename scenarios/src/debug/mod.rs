@@ -20,9 +20,9 @@ fn install_probe() {
         logs::before_event();
         breakpoint::before_event(event)
     };
-    let (wants_only_inspections, inspection) = (inspection::wants_only_inspections, inspection::of_event);
+    let (scope, inspection) = (inspection::scope, inspection::of_event);
     let (take_logs, describe_panic) = (records::take, panics::describe);
-    Probe { before_event, inspection, wants_only_inspections, take_logs, describe_panic }.install();
+    Probe { before_event, inspection, scope, take_logs, describe_panic }.install();
     if shaketable_entropy::is_interposed() {
         isolation::install(seeded_thread::isolate);
     }

@@ -4,7 +4,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Mutex, PoisonError, mpsc};
 
 use shaketable_sim::base::rng::Seed;
-use shaketable_sim::trace::TextSink;
+use shaketable_sim::trace::{Line, LineSink};
 
 use super::{breakpoint, inspection, logs, panics};
 use crate::guard;
@@ -49,13 +49,13 @@ pub(crate) fn rehearse(protocol: &'static str, run: impl FnOnce()) {
 }
 
 /// The sink stays on the calling thread, so that its hash tables do not change those of the run.
-pub(super) fn isolate(seed: Seed, trace: Option<TextSink<'_>>, work: &mut dyn FnMut(Option<TextSink<'_>>)) {
-    let (sender, lines) = mpsc::sync_channel::<String>(BUFFERED_LINES);
+pub(super) fn isolate(seed: Seed, trace: Option<LineSink<'_>>, work: &mut dyn FnMut(Option<LineSink<'_>>)) {
+    let (sender, lines) = mpsc::sync_channel::<Line>(BUFFERED_LINES);
     let (aids, is_traced) = (Aids::take(), trace.is_some());
     let run = move || {
         aids.install();
         // The reader is gone only if it has panicked.
-        let mut forward = |line: &str| drop(sender.send(line.to_owned()));
+        let mut forward = |line: &Line| drop(sender.send(line.clone()));
         let result = panic::catch_unwind(AssertUnwindSafe(|| work(is_traced.then_some(&mut forward))));
         (result, Aids::take())
     };

@@ -10,7 +10,7 @@ use shaketable_sim::check::Verdict;
 use shaketable_sim::plan::Fork;
 use shaketable_sim::protocol::{AnyService, Bug};
 use shaketable_sim::result::{Checkpoint, Coverage, Diagnosis, Run};
-use shaketable_sim::trace::{Sink, TextSink, json};
+use shaketable_sim::trace::{LineSink, Sink, TextSink, json};
 use shaketable_sim::world::Continuation;
 
 use super::divergence::first_difference;
@@ -72,11 +72,17 @@ impl<'a> Subject<'a> {
 
     /// Runs a seed once, and passes on the lines of its trace as text.
     pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Run<AnyService> {
+        let mut text = json::Writer::default();
+        self.run_with_lines(seed, &mut |line| trace(line.write_json(text.clear()).as_str()))
+    }
+
+    /// Does the same without writing any JSON.
+    pub(crate) fn run_with_lines(self, seed: Seed, trace: LineSink<'_>) -> Run<AnyService> {
         Runner::stream(self, seed, trace)
     }
 
     /// Executes a scenario in which nothing is left to draw, on the calling thread.
-    pub(super) fn execute_drawn(self, seed: Seed, trace: Option<TextSink<'_>>) -> Run<AnyService> {
+    pub(super) fn execute_drawn(self, seed: Seed, trace: Option<LineSink<'_>>) -> Run<AnyService> {
         let Subject { scenario, .. } = self;
         let setting = scenario.setting(self.bug(), seed);
         let guard = Guard::new(scenario, self.bug(), seed, trace.is_some());

@@ -26,7 +26,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::{AnyService, ProtocolType, Setting};
 use shaketable_sim::result::remark::Remark;
 use shaketable_sim::result::{Checkpoint, Run};
-use shaketable_sim::trace::{Sink, TextSink};
+use shaketable_sim::trace::{LineSink, Sink};
 use shaketable_sim::world::Watch;
 use shaketable_verdicts::suite::Test;
 
@@ -102,7 +102,7 @@ pub(crate) trait Runtime: Any + Sync {
         protocol: &ProtocolType,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
-        trace: Option<TextSink<'_>>,
+        trace: Option<LineSink<'_>>,
     ) -> Run<AnyService> {
         protocol.execute(setting, watch, trace)
     }

@@ -18,7 +18,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::{AnyService, Bug, ProtocolType, Setting, Simulator, WorkloadType};
 use shaketable_sim::result::{Checkpoint, Coverage, Diagnosis, Run};
 use shaketable_sim::spec::any::Any;
-use shaketable_sim::trace::TextSink;
+use shaketable_sim::trace::{Line, LineSink};
 use shaketable_sim::world::{Continuation, Watch};
 
 use super::stand_ins::tolerates_all;
@@ -106,7 +106,7 @@ fn fake() -> ProtocolType {
 struct Scripted;
 
 impl Simulator for Scripted {
-    fn execute(&self, setting: &Setting<'_>, _: Option<&dyn Watch>, trace: Option<TextSink<'_>>) -> Run<AnyService> {
+    fn execute(&self, setting: &Setting<'_>, _: Option<&dyn Watch>, trace: Option<LineSink<'_>>) -> Run<AnyService> {
         run(setting, trace)
     }
 
@@ -148,7 +148,7 @@ thread_local! {
     static IS_ODD: Cell<bool> = const { Cell::new(false) };
 }
 
-fn run(setting: &Setting<'_>, mut trace: Option<TextSink<'_>>) -> Run<AnyService> {
+fn run(setting: &Setting<'_>, mut trace: Option<LineSink<'_>>) -> Run<AnyService> {
     let &Setting { plan, args, bug, seed, .. } = setting;
     let Some(Value::Text(script)) = args.get(if bug.is_some() { "wrong" } else { "right" }) else {
         unreachable!("it has a default")
@@ -164,7 +164,8 @@ fn run(setting: &Setting<'_>, mut trace: Option<TextSink<'_>>) -> Run<AnyService
     for id in 1..=events {
         assert!(what != "panic" || id < 5, "told to panic at seed {seed}");
         if let Some(sink) = &mut trace {
-            sink(&json!({ "id": id, "t": id * 1_000, "state": if id < 11 { 0 } else { now } }).to_string());
+            let line = json!({ "id": id, "t": id * 1_000, "state": if id < 11 { 0 } else { now } });
+            sink(&Line::parse(&line.to_string()).expect("an object"));
         }
     }
     let digest = digest_of(&(seed.0, what, now));

@@ -3,5 +3,6 @@
 pub(crate) mod active_faults;
 mod cut_short;
 mod inspected;
+mod properties;
 pub(crate) mod trace_writer;
 pub(crate) mod traced_run;

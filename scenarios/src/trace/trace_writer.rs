@@ -3,10 +3,11 @@
 //! The lines between are those of the simulator. `scenario/describe/texts/trace.txt` describes
 //! every field.
 
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
+use std::mem;
 use std::path::Path;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use shaketable_histories::drawn::involved;
 use shaketable_reports::{Check, add_properties_json};
 use shaketable_sim::base::digest::digest_of;
@@ -15,7 +16,8 @@ use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkKind};
-use shaketable_sim::trace::TextSink;
+use shaketable_sim::trace::json::Writer;
+use shaketable_sim::trace::{Field, Line, LineSink};
 
 use crate::debug::logs::with_logs;
 use crate::execution::run_once::Subject;
@@ -24,14 +26,14 @@ use crate::output::terminal::unless_closed;
 use crate::scenario::Strategy;
 
 /// Runs a seed, and passes on its trace line by line.
-pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run<AnyService> {
+pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: LineSink<'_>) -> Run<AnyService> {
     line(&header(subject, seed));
-    let run = with_logs(|| subject.run_traced(seed, line));
+    let run = with_logs(|| subject.run_with_lines(seed, line));
     line(&footer(subject, &run));
     run
 }
 
-pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
+pub(super) fn header(subject: Subject<'_>, seed: Seed) -> Line {
     let scenario = subject.scenario;
     let checks = scenario.checks();
     let unchecked = checks.iter().filter(|check| check.skipped.is_some()).map(Check::short_name);
@@ -58,10 +60,10 @@ pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
     if !names.0.is_empty() {
         header["node-names"] = json!(names.0);
     }
-    header.to_string()
+    line_of(&header)
 }
 
-pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
+pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> Line {
     let mut footer =
         json!({ "verdict": run.verdict, "digest": hex(run.digest), "events": run.coverage.events, "end": run.end });
     let check = &subject.scenario.plan.check;
@@ -91,14 +93,29 @@ pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
         footer["ineffective-faults"] = ineffective.into();
     }
     add_properties_json(&mut footer, &run.coverage);
-    footer.to_string()
+    line_of(&footer)
+}
+
+fn line_of(object: &Value) -> Line {
+    Line::parse(&object.to_string()).expect("an object")
 }
 
 /// The file of a trace. After the first error, nothing more is written.
 pub(crate) struct TraceFile {
-    out: BufWriter<Box<dyn Write>>,
+    out: Box<dyn Write>,
     result: io::Result<()>,
+    /// The lines that are not yet written.
+    text: Writer,
+    /// While lines are held back: the number of each event, and the end of its line in `text`.
+    held: Option<Vec<(u64, usize)>>,
+    /// Whether there were too many of them.
+    has_overflowed: bool,
+    max_held: usize,
 }
+
+/// The amount of text that is written at once, and the most that is held back, in bytes.
+const CHUNK: usize = 64 << 10;
+const MAX_HELD: usize = 128 << 20;
 
 impl TraceFile {
     /// Creates a file, or writes to stdout if the path is `-`.
@@ -110,7 +127,14 @@ impl TraceFile {
     }
 
     fn new(out: Box<dyn Write>) -> TraceFile {
-        TraceFile { out: BufWriter::with_capacity(64 << 10, out), result: Ok(()) }
+        TraceFile {
+            out,
+            result: Ok(()),
+            text: Writer::default(),
+            held: None,
+            has_overflowed: false,
+            max_held: MAX_HELD,
+        }
     }
 
     /// Runs a seed and writes its trace.
@@ -119,13 +143,69 @@ impl TraceFile {
     /// If the trace cannot be written completely. A closed pipe is no error.
     pub(crate) fn record(mut self, subject: Subject<'_>, seed: Seed) -> io::Result<()> {
         trace(subject, seed, &mut |line| self.line(line));
-        unless_closed(self.result.and_then(|()| self.out.flush()))
+        self.finish()
     }
 
-    fn line(&mut self, line: &str) {
-        if self.result.is_ok() {
-            self.result = self.out.write_all(line.as_bytes()).and_then(|()| self.out.write_all(b"\n"));
+    pub(super) fn line(&mut self, line: &Line) {
+        if self.has_overflowed {
+            return;
         }
+        let end = line.write_json(&mut self.text).char('\n').position();
+        match &mut self.held {
+            Some(_) if end > self.max_held => {
+                (self.text, self.held, self.has_overflowed) = (Writer::default(), None, true)
+            }
+            Some(held) => held.push((line.number(Field::Id).unwrap_or(0), end)),
+            None if end >= CHUNK => self.write(""),
+            None => {}
+        }
+    }
+
+    /// Holds the lines back, because some will get the results of inspections.
+    pub(super) fn hold(&mut self) {
+        self.held = Some(Vec::new());
+    }
+
+    /// Writes the lines that were held back, each with its inspection. If they were too many, the
+    /// run is traced again.
+    pub(super) fn release(&mut self, inspections: &[Line], subject: Subject<'_>, seed: Seed) {
+        let inspection = |id: u64| inspections.binary_search_by_key(&Some(id), |line| line.number(Field::Id)).ok();
+        let inspected = |mut line: Line, index: usize| {
+            line.add_inspection(&inspections[index]);
+            line
+        };
+        let (text, held) = (mem::take(&mut self.text), self.held.take().unwrap_or_default());
+        if mem::take(&mut self.has_overflowed) {
+            trace(subject, seed, &mut |line| match line.number(Field::Id).and_then(inspection) {
+                Some(index) => self.line(&inspected(line.clone(), index)),
+                None => self.line(line),
+            });
+        }
+        let (text, mut written, mut start) = (text.as_str(), 0, 0);
+        for (id, end) in held {
+            if let Some(index) = inspection(id) {
+                self.write(&text[written..start]);
+                self.line(&inspected(Line::parse(text[start..end].trim_end()).expect("an object"), index));
+                written = end;
+            }
+            start = end;
+        }
+        self.write(&text[written..]);
+    }
+
+    /// Writes the pending lines, and then more.
+    fn write(&mut self, more: &str) {
+        if self.result.is_ok() {
+            self.result = [self.text.as_str(), more].iter().try_for_each(|text| self.out.write_all(text.as_bytes()));
+        }
+        self.text.clear();
+    }
+
+    /// # Errors
+    /// If the trace could not be written completely. A closed pipe is no error.
+    pub(crate) fn finish(mut self) -> io::Result<()> {
+        self.write("");
+        unless_closed(self.result.and_then(|()| self.out.flush()))
     }
 }
 
@@ -137,7 +217,6 @@ fn hex(digest: u64) -> String {
 mod tests {
     use std::sync::mpsc;
 
-    use serde_json::Value;
     use shaketable_reports::Side;
 
     use super::*;
@@ -159,6 +238,25 @@ mod tests {
         let last = &lines[lines.len() - 1];
         assert_eq!(last["digest"], json!(hex(run.digest)));
         assert_eq!(last["verdict"]["violation"]["property"], json!("safety"));
+    }
+
+    #[test]
+    fn an_inspection_joins_its_event_whether_the_lines_were_held_or_are_traced_again() {
+        let (folder, scenario) = (Folder::new("trace-held"), scenario("fake", FAILING));
+        let (path, subject) = (folder.0.join("trace.ndjson"), Subject::own(&scenario));
+        let mut expected = String::new();
+        trace(subject, Seed(3), &mut |line| expected += &(line.to_json() + "\n"));
+        let expected = expected.replace(r#""t":7000,"state":0"#, r#""t":7000,"state":0,"fields":[["a","1","2"]]"#);
+        assert!(expected.contains("fields"));
+        for max_held in [MAX_HELD, 100] {
+            let mut file = TraceFile { max_held, ..TraceFile::create(&path).unwrap() };
+            file.hold();
+            trace(subject, Seed(3), &mut |line| file.line(line));
+            assert_eq!(file.has_overflowed, max_held == 100);
+            file.release(&[Line::parse(r#"{"id":7,"fields":[["a","1","2"]]}"#).unwrap()], subject, Seed(3));
+            file.finish().unwrap();
+            assert_eq!(std::fs::read_to_string(&path).unwrap(), expected);
+        }
     }
 
     /// Accepts this many bytes, then fails.

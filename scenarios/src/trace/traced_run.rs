@@ -8,16 +8,16 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 use shaketable_reports::page::{MAX_DETAILS, Property, Shown, page};
 use shaketable_reports::recording::{Reader, Recording, Unreadable};
-use shaketable_reports::{Check, CheckResult, Side, Stage, Verdicts, command, stored};
+use shaketable_reports::{Check, Side, command};
 use shaketable_sim::base::rng::Seed;
-use shaketable_sim::base::sort::CompactSort;
-use shaketable_sim::check::CHECKS;
-use shaketable_sim::plan::guarantee::LEVELS;
-use shaketable_sim::result::evidence::EvidenceCounts;
-use shaketable_sim::trace::json;
+use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Run;
+use shaketable_sim::trace::{Field, Line, Scope, json};
 
-use super::trace_writer::{footer, header, trace};
-use crate::debug::inspection::Inspections;
+use super::inspected::inspect;
+use super::properties::{properties, reported_properties};
+use super::trace_writer::{TraceFile, footer, header, trace};
+use crate::debug::inspection::with_scope;
 use crate::execution::reproduce::{from_seed, shrinking};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Executed, Runner};
@@ -31,6 +31,10 @@ use crate::scenario::{Scenario, Strategy};
 
 /// Maximum length of a line in a trace, in bytes.
 const LONGEST: u64 = 16 << 20;
+
+/// The most details that wait in memory until the violation is known, in bytes. A run with more is
+/// traced again if its explanation needs early events.
+const MAX_RESERVE: usize = 40 << 20;
 
 /// The report of a run with more events than this offers to shrink it.
 const LONG_RUN: usize = 1_000;
@@ -62,18 +66,40 @@ impl TracedRun {
     }
 }
 
-/// The details of events that a recording keeps.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Keep {
-    All,
-    /// Those that a page and a causal slice use. They take a bounded amount of memory.
-    AsTraced,
-    /// The same, and the durable data after each sync, which a trace file lacks.
-    ForPage,
+/// How much of a run a recording keeps.
+#[derive(Clone, Copy)]
+pub(crate) struct Keep {
+    scope: Scope,
+    /// Whether all events keep their details, and not only those that a page and a causal slice
+    /// use. These take a bounded amount of memory.
+    has_all_details: bool,
+    /// Whether it has the durable data after each sync, which a trace file lacks.
+    has_disks: bool,
 }
 
-/// Receives the lines of a trace as compact JSON.
-pub(crate) type Lines<'a> = &'a mut dyn FnMut(&str) -> Result<(), Unreadable>;
+impl Keep {
+    pub(crate) const ALL: Keep = Keep { scope: Scope::All, has_all_details: true, has_disks: false };
+    /// All events with their details, but nothing that only an explanation or a page needs.
+    pub(crate) const EVENTS: Keep = Keep { scope: Scope::Events, ..Keep::ALL };
+    pub(crate) const AS_TRACED: Keep = Keep { has_all_details: false, ..Keep::ALL };
+    pub(crate) const FOR_PAGE: Keep = Keep { has_disks: true, ..Keep::AS_TRACED };
+
+    /// Returns what a page needs of this, for a run that is known to have no violation.
+    pub(crate) fn without_violation(self) -> Keep {
+        Keep { scope: self.scope.min(Scope::Data), ..self }
+    }
+
+    fn reader(self) -> Reader {
+        match self.scope {
+            _ if self.has_all_details => Reader::new(),
+            Scope::All => Reader::with_last_details(MAX_DETAILS).with_reserve(MAX_RESERVE),
+            _ => Reader::with_last_details(MAX_DETAILS),
+        }
+    }
+}
+
+/// Receives the lines of a trace.
+pub(crate) type Lines<'a> = &'a mut dyn FnMut(&Line) -> Result<(), Unreadable>;
 
 /// Where a trace comes from.
 pub(crate) enum Source<'a> {
@@ -112,15 +138,15 @@ impl Source<'_> {
         Ok(Source::Run(Box::new(scenario), side, Seed(seed)))
     }
 
-    /// Passes on the trace line by line.
+    /// Passes on the trace line by line. A run records no more than `scope`.
     ///
     /// # Errors
     /// If a file cannot be read, or has a mistake.
-    pub(crate) fn lines(&self, lines: Lines<'_>) -> Result<(), String> {
+    pub(crate) fn lines(&self, scope: Scope, lines: Lines<'_>) -> Result<(), String> {
         match self {
             Source::File(path) => file_lines(path, lines),
             Source::Run(scenario, side, seed) => {
-                run_lines(Subject { scenario, side: *side }, *seed, lines);
+                run_lines(Subject { scenario, side: *side }, *seed, scope, lines);
                 Ok(())
             }
         }
@@ -133,44 +159,56 @@ impl Source<'_> {
     pub(crate) fn record(&self, keep: Keep, tables: &Tables) -> Result<TracedRun, String> {
         match self {
             Source::File(path) => read_trace(path, keep, tables),
-            Source::Run(scenario, side, seed) => {
-                Ok(record_with(Subject { scenario, side: *side }, *seed, keep, tables))
-            }
+            Source::Run(scenario, side, seed) => Ok(record(Subject { scenario, side: *side }, *seed, keep, tables)),
         }
     }
 }
 
-/// Records the run of [`Source::open`] with all details.
-///
-/// # Errors
-/// If there is a mistake in the file or in the arguments. The message is for people.
-pub(crate) fn recorded(
-    path: &Path,
-    (seed, strategy): (Option<u64>, Strategy),
-    side: Side,
+/// Runs a seed and records it.
+pub(crate) fn record(subject: Subject<'_>, seed: Seed, keep: Keep, tables: &Tables) -> TracedRun {
+    record_run(subject, seed, keep, tables, None)
+}
+
+fn record_run(
+    subject: Subject<'_>,
+    seed: Seed,
+    keep: Keep,
     tables: &Tables,
-    color: bool,
-) -> Result<TracedRun, String> {
-    Source::open(path, (seed, strategy), side, tables, color)?.record(Keep::All, tables)
-}
-
-/// Runs a seed and records it with all details.
-pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> TracedRun {
-    record_with(subject, seed, Keep::All, tables)
-}
-
-fn record_with(subject: Subject<'_>, seed: Seed, keep: Keep, tables: &Tables) -> TracedRun {
-    let mut run = record_lines(subject, seed, keep, tables, &|lines| run_lines(subject, seed, lines));
-    if !subject.scenario.protocol.hosted {
-        super::inspected::inspect(&mut run.recording, subject, seed, keep == Keep::ForPage);
+    mut file: Option<&mut TraceFile>,
+) -> TracedRun {
+    let is_inspected = !subject.scenario.protocol.hosted && keep.scope > Scope::Events;
+    // The file of a failure explains as much as its run.
+    if let Some(file) = file.as_mut().filter(|_| is_inspected) {
+        file.hold();
+    }
+    let scope = if file.is_some() { Scope::All } else { keep.scope };
+    let source = |lines: Lines<'_>| run_lines(subject, seed, scope, lines);
+    let mut run = record_lines(subject, seed, keep, tables, &source, file.as_deref_mut());
+    if is_inspected {
+        let lines = inspect(&run.recording, subject, seed, keep.has_disks);
+        match file {
+            Some(file) if keep.has_disks => file.release(&inspect(&run.recording, subject, seed, false), subject, seed),
+            Some(file) => file.release(&lines, subject, seed),
+            None => {}
+        }
+        lines.into_iter().for_each(|line| run.recording.add_inspected(&line));
     }
     run
 }
 
-/// Returns the inspections that the trace file of a failure needs, to explain as much as its run.
-pub(crate) fn inspections(subject: Subject<'_>, seed: Seed, tables: &Tables) -> Inspections {
-    let mut run = record_lines(subject, seed, Keep::AsTraced, tables, &|lines| run_lines(subject, seed, lines));
-    super::inspected::inspect(&mut run.recording, subject, seed, false)
+/// Returns the recording of a run's outline, if its plan has asked for one. It has the verdict only
+/// on request, because the footer is costly.
+pub(crate) fn outline(subject: Subject<'_>, run: &Run<AnyService>, wants_verdict: bool) -> Option<Recording> {
+    let (outline, mut reader, mut line) = (run.diagnosis.outline.as_ref()?, Reader::new(), Line::default());
+    reader.read(&header(subject, run.seed)).ok()?;
+    for text in outline.lines() {
+        line.read(text);
+        reader.read(&line).ok()?;
+    }
+    if wants_verdict {
+        reader.read(&footer(subject, run)).ok()?;
+    }
+    reader.finish().ok()
 }
 
 /// Records a run for its page. The trace of a failure of programs is usually in the cache.
@@ -180,39 +218,51 @@ pub(crate) fn record_for_page(
     seed: Seed,
     tables: &Tables,
 ) -> Result<TracedRun, Cancelled> {
-    record_cached(runner, subject, seed, Keep::ForPage, tables)
+    record_cached(runner, subject, seed, Keep::FOR_PAGE, tables, None)
 }
 
-/// Records a run, or reads its trace from the cache.
+/// Records a run, or reads its trace from the cache. Writes that trace to a file if there is one.
 pub(crate) fn record_cached(
     runner: Runner<'_>,
     subject: Subject<'_>,
     seed: Seed,
     keep: Keep,
     tables: &Tables,
+    file: Option<&mut TraceFile>,
 ) -> Result<TracedRun, Cancelled> {
     match runner.trace(subject, seed)? {
         Some(Executed { outcome, trace: Some(events), .. }) => {
             let (header, footer) = (header(subject, seed), footer(subject, &outcome));
-            Ok(record_lines(subject, seed, keep, tables, &|lines| {
-                let mut all = [header.as_str(), &events, &footer].into_iter().flat_map(str::lines);
-                all.try_for_each(lines).expect("a trace is readable");
-            }))
+            let source = |lines: Lines<'_>| {
+                let mut pass_on = |line: &Line| lines(line).expect("a trace is readable");
+                pass_on(&header);
+                events.lines().filter_map(Line::parse).for_each(|line| pass_on(&line));
+                pass_on(&footer);
+            };
+            Ok(record_lines(subject, seed, keep, tables, &source, file))
         }
         Some(_) if runner.is_over() => Err(Cancelled),
-        _ => Ok(record_with(subject, seed, keep, tables)),
+        _ => Ok(record_run(subject, seed, keep, tables, file)),
     }
 }
 
+/// Records the lines of `source`, and writes them to a file if there is one.
 fn record_lines(
     subject: Subject<'_>,
     seed: Seed,
     keep: Keep,
     tables: &Tables,
     source: &dyn Fn(Lines<'_>),
+    mut file: Option<&mut TraceFile>,
 ) -> TracedRun {
     let (mut recording, reported) = read_lines(Path::new(""), keep, &mut |lines| {
-        source(lines);
+        match file.take() {
+            Some(file) => source(&mut |line| {
+                file.line(line);
+                lines(line)
+            }),
+            None => source(lines),
+        }
         Ok(())
     })
     .expect("a run has a header");
@@ -230,19 +280,22 @@ fn record_lines(
     TracedRun { recording, reproduce, properties }
 }
 
-fn run_lines(subject: Subject<'_>, seed: Seed, lines: Lines<'_>) {
+fn run_lines(subject: Subject<'_>, seed: Seed, scope: Scope, lines: Lines<'_>) {
     // A panic within the run would count as one of the protocol.
     let mut result = Ok(());
-    trace(subject, seed, &mut |line| {
+    let mut pass_on = |line: &Line| {
         if result.is_ok() {
             result = lines(line);
         }
+    };
+    with_scope(if subject.scenario.protocol.hosted { Scope::All } else { scope }, || {
+        trace(subject, seed, &mut pass_on)
     });
     result.expect("what is traced can be read");
 }
 
 /// Reads the trace that `source` produces. The violation is known only at its end, so the trace is
-/// produced again if details near the violation were dropped.
+/// produced again if details that explain the violation were dropped and are not in reserve.
 fn read_lines(
     path: &Path,
     keep: Keep,
@@ -251,17 +304,17 @@ fn read_lines(
     let mut pass = |mut reader: Reader| {
         let mut footer = Value::Null;
         source(&mut |line| {
-            if line.starts_with(r#"{"verdict":"#) {
-                footer = json::parse(line);
+            if line.has(Field::Verdict) {
+                footer = json::parse(&line.to_json());
             }
-            reader.text(line)
+            reader.read(line)
         })?;
         let recording = reader.finish().map_err(|error| format!("error: {}: {error}\n", path.display()))?;
         let reported = reported_properties(&footer, &recording);
         Ok((recording, reported))
     };
-    let first = pass(if keep == Keep::All { Reader::new() } else { Reader::with_last_details(MAX_DETAILS) })?;
-    let Some(second) = Reader::for_violation(&first.0, MAX_DETAILS) else { return Ok(first) };
+    let mut first = pass(keep.reader())?;
+    let Some(second) = first.0.focus_on_violation(MAX_DETAILS) else { return Ok(first) };
     drop(first);
     pass(second)
 }
@@ -276,7 +329,7 @@ fn file_lines(path: &Path, lines: Lines<'_>) -> Result<(), String> {
     journal::forbid_restart();
     let unreadable = |error| format!("error: cannot read {}: {error}\n", path.display());
     let mut input = input::open(path).and_then(Text::new).map_err(unreadable)?;
-    let mut text = Vec::new();
+    let (mut text, mut line) = (Vec::new(), Line::default());
     for number in 1_u64.. {
         text.clear();
         let read = input.by_ref().take(LONGEST).read_until(b'\n', &mut text).map_err(unreadable)?;
@@ -293,13 +346,14 @@ fn file_lines(path: &Path, lines: Lines<'_>) -> Result<(), String> {
             continue;
         }
         let text = str::from_utf8(&text).map_err(|_| wrong("invalid UTF-8".to_owned(), UNDECODED))?;
-        let read = if json::is_compact(text.trim_ascii()) && serde_json::from_str::<IgnoredAny>(text).is_ok() {
-            lines(text.trim_ascii())
+        let is_object = if json::is_compact(text.trim_ascii()) && serde_json::from_str::<IgnoredAny>(text).is_ok() {
+            line.read(text.trim_ascii())
         } else {
-            let line: Value = serde_json::from_str(text)
+            let value: Value = serde_json::from_str(text)
                 .map_err(|error| wrong(format!("invalid JSON: {error}"), "a trace has one JSON object per line"))?;
-            lines(&line.to_string())
+            line.read(&value.to_string())
         };
+        let read = if is_object { lines(&line) } else { Err(Unreadable::not_an_object()) };
         read.map_err(|error| wrong(error.given, &error.allowed))?;
     }
     Ok(())
@@ -309,7 +363,7 @@ fn read_trace(path: &Path, keep: Keep, tables: &Tables) -> Result<TracedRun, Str
     let mut header = None;
     let (mut recording, reported) = read_lines(path, keep, &mut |lines| {
         file_lines(path, &mut |line| {
-            header.get_or_insert_with(|| json::parse(line));
+            header.get_or_insert_with(|| json::parse(&line.to_json()));
             lines(line)
         })
     })?;
@@ -329,72 +383,4 @@ fn bug_doc(recording: &Recording, tables: &Tables) -> Option<String> {
     let (protocol, bug) = recording.about.protocol.split_once('/')?;
     let protocol = tables.protocols.iter().find(|known| known.name == protocol)?;
     Some(protocol.bugs.iter().find(|known| known.name == bug)?.doc.to_owned())
-}
-
-/// Returns the properties of a run, each with its result.
-fn properties(recording: &Recording, checks: Option<Vec<Check>>, tables: &Tables) -> Vec<Property> {
-    let name = recording.about.protocol.split('/').next().unwrap_or_default();
-    let protocol = tables.protocols.iter().find(|protocol| protocol.name == name);
-    let invariants = protocol.map_or(&[][..], |protocol| &protocol.properties);
-    let mut checks = checks.unwrap_or_else(|| {
-        let after_heal = protocol.map_or(&[][..], |protocol| protocol.after_heal);
-        stored::trace::implied_checks(&recording.about.unchecked, invariants.iter().map(|known| known.name), after_heal)
-    });
-    let (verdict, violation) = (recording.outcome.as_ref().map(|outcome| &*outcome.verdict), recording.violation());
-    // The operations of a custom workload decide which check its history gets.
-    if violation.is_some_and(|violation| violation.signature.starts_with("isolation/")) {
-        checks
-            .iter_mut()
-            .filter(|check| check.stage == Stage::History)
-            .for_each(|check| check.name = "isolation".into());
-    }
-    checks.compact_sort_by_key(|check| check.name.starts_with("invariant/"));
-    let mut counts =
-        EvidenceCounts { recovery_unobserved: recording.is_recovery_unobserved.into(), ..EvidenceCounts::default() };
-    // A page shows the invariants moment by moment, and these have held until the violation.
-    *counts.completed.of(Stage::Event) = violation.is_some().into();
-    for signature in &recording.also_broken {
-        *counts.open.of((signature.clone(), format!("the run has broken {signature}, which is not its verdict"))) = 1;
-    }
-    let runs = Verdicts {
-        runs: 1,
-        passed: (verdict == Some("pass")).into(),
-        violations: violation.iter().map(|violation| &*violation.signature).collect(),
-        excused: verdict == Some("assumption-exceeded"),
-        counts: &counts,
-        served: recording.operations.iter().any(|operation| operation.to.is_some()),
-    };
-    let property = |check: &Check| {
-        let (name, result) = (check.short_name(), check.result(&runs));
-        let docs = invariants.iter().map(|known| (known.name, known.doc)).chain(CHECKS.iter().copied());
-        let subject = name.strip_prefix("consistency/").unwrap_or(name);
-        let doc = docs.chain(LEVELS.iter().copied()).find(|(known, _)| *known == subject).map_or("", |(_, doc)| doc);
-        Property {
-            name: if name == "panic" { "no-panic" } else { name }.to_owned(),
-            doc: match &result {
-                CheckResult::NotChecked(why) => format!("Not tested: {why}. The property: {doc}"),
-                _ => doc.to_owned(),
-            },
-            checked: !matches!(result, CheckResult::NotChecked(_)),
-            broken: violation.filter(|_| result == CheckResult::Violated).map(|violation| violation.at),
-        }
-    };
-    checks.iter().map(property).collect()
-}
-
-/// Returns the properties that programs have reported, starting with that of the verdict.
-fn reported_properties(footer: &Value, recording: &Recording) -> Vec<Property> {
-    let property = |row: &Value| {
-        let notes: Vec<&str> = ["kind", "location", "why"].iter().filter_map(|key| row[key].as_str()).collect();
-        Property {
-            name: row["name"].as_str().unwrap_or_default().to_owned(),
-            doc: notes.join("; "),
-            checked: row["why"].is_null(),
-            broken: recording.violation().filter(|_| row["result"] == "violated").map(|found| found.at),
-        }
-    };
-    let mut properties: Vec<Property> = footer["checks"].as_array().into_iter().flatten().map(property).collect();
-    properties
-        .compact_sort_by_key(|property| recording.violation().is_none_or(|found| found.signature != property.name));
-    properties
 }

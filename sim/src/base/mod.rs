@@ -4,6 +4,7 @@
 pub mod digest;
 pub(crate) mod growth;
 pub mod id;
+pub mod interner;
 pub mod rng;
 pub(crate) mod size;
 pub(crate) mod slab;

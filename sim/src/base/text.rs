@@ -4,7 +4,7 @@ use std::borrow::Borrow;
 
 /// Shortens a text to at most `longest` characters, of which the last is then `…`.
 pub fn truncate(text: &str, longest: usize) -> String {
-    let fits = text.chars().nth(longest).is_none();
+    let fits = text.len() <= longest || text.chars().nth(longest).is_none();
     if fits { text.to_owned() } else { first_chars(text, longest.saturating_sub(1)) }
 }
 

@@ -267,16 +267,28 @@ fn scaled(number: &str, scale: u64) -> Result<u64, &'static str> {
 
 /// Writes `value / scale` with all its digits and no trailing zero.
 fn decimal(f: &mut fmt::Formatter<'_>, value: u64, scale: u64, unit: &str) -> fmt::Result {
-    let (whole, mut rest) = (value / scale, value % scale);
-    if rest == 0 {
-        return f.pad(&format!("{whole}{unit}"));
+    // Traces write millions of times, so the digits are placed by hand, from the last one.
+    let mut text = [0; 32];
+    let (mut start, mut rest, mut places) = (text.len() - unit.len(), value, scale.ilog10());
+    text[start..].copy_from_slice(unit.as_bytes());
+    let mut prepend = |byte: u8| {
+        start -= 1;
+        text[start] = byte;
+    };
+    while places > 0 && rest.is_multiple_of(10) {
+        (rest, places) = (rest / 10, places - 1);
     }
-    let mut digits = scale.ilog10() as usize;
-    while rest.is_multiple_of(10) {
+    for place in 0.. {
+        if place == places && places > 0 {
+            prepend(b'.');
+        }
+        prepend(b'0' + (rest % 10) as u8);
         rest /= 10;
-        digits -= 1;
+        if rest == 0 && place >= places {
+            break;
+        }
     }
-    f.pad(&format!("{whole}.{rest:0digits$}{unit}"))
+    f.pad(str::from_utf8(&text[start..]).expect("digits and a unit are text"))
 }
 
 impl fmt::Display for Span {

@@ -4,6 +4,7 @@ use std::panic::Location;
 
 use super::{Effect, EffectOf, Message, Node};
 use crate::base::digest::digest_of;
+use crate::trace::json::Writer;
 use crate::trace::sources::{Call, Class, Fingerprint};
 
 pub(crate) fn fingerprint<N: Node>(effect: &EffectOf<N>) -> Fingerprint {
@@ -22,22 +23,24 @@ pub(crate) fn fingerprint<N: Node>(effect: &EffectOf<N>) -> Fingerprint {
     }
 }
 
-/// Returns the name of an effect in the `sources` of a trace, unless they omit it.
-pub(crate) fn name<N: Node>(effect: &EffectOf<N>) -> Option<String> {
-    Some(match effect {
-        Effect::Send { msg, .. } => format!("send {}", msg.kind()),
-        Effect::Reply { .. } => "reply".to_owned(),
-        Effect::Reject { .. } => "reject".to_owned(),
-        Effect::SetTimer { timer, .. } | Effect::CancelTimer { timer } if N::is_internal(timer) => return None,
-        Effect::SetTimer { timer, .. } => format!("set timer {timer:?}"),
-        Effect::CancelTimer { timer } => format!("cancel timer {timer:?}"),
-        Effect::Write(_) => "write".to_owned(),
-        Effect::Compact(_) => "compact".to_owned(),
-        Effect::Sync { .. } => "sync".to_owned(),
-        Effect::Note(_) | Effect::Declare(_) => return None,
-        Effect::Reached(milestone) => format!("reached {}", milestone.name),
-        Effect::Halt(_) => "halt".to_owned(),
-    })
+/// Writes the name of an effect in the `sources` of a trace, unless they omit it. Returns its
+/// fingerprint.
+pub(crate) fn identify<N: Node>(effect: &EffectOf<N>, out: &mut Writer) -> Fingerprint {
+    match effect {
+        Effect::Send { msg, .. } => out.raw("send ").raw(msg.kind()),
+        Effect::Reply { .. } => out.raw("reply"),
+        Effect::Reject { .. } => out.raw("reject"),
+        Effect::SetTimer { timer, .. } | Effect::CancelTimer { timer } if N::is_internal(timer) => out,
+        Effect::SetTimer { timer, .. } => out.format(format_args!("set timer {timer:?}")),
+        Effect::CancelTimer { timer } => out.format(format_args!("cancel timer {timer:?}")),
+        Effect::Write(_) => out.raw("write"),
+        Effect::Compact(_) => out.raw("compact"),
+        Effect::Sync { .. } => out.raw("sync"),
+        Effect::Note(_) | Effect::Declare(_) => out,
+        Effect::Reached(milestone) => out.raw("reached ").raw(milestone.name),
+        Effect::Halt(_) => out.raw("halt"),
+    };
+    fingerprint::<N>(effect)
 }
 
 /// Notes that the last of these effects was requested at a location.

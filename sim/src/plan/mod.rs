@@ -70,11 +70,25 @@ pub struct Plan {
     /// Whether to record the [abstract states](crate::result::Run::states) that the run reaches.
     /// This does not affect the run.
     pub states: bool,
+    /// The [outline](crate::result::Diagnosis::outline) that an untraced run collects. This does
+    /// not affect the run.
+    #[doc(hidden)]
+    pub outline: Option<Outline>,
     /// The point from which randomness is drawn from another seed, if there is one.
     pub fork: Option<Fork>,
     /// What the host of the nodes adds to this execution, in a type of its own. The world does not
     /// read it, and no file states it.
     pub directions: Option<Arc<dyn Any + Send + Sync>>,
+}
+
+/// The lines of a trace that the outline of a run has.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Outline {
+    /// Faults, the heal, and changes of roles, members and stored keys.
+    Timeline,
+    /// Also the invocations and the results of operations.
+    WithOperations,
 }
 
 /// The point where a run leaves the course that its seed would take, as a
@@ -114,6 +128,7 @@ impl Plan {
             expect: Expectations::default(),
             columns: Vec::new(),
             states: false,
+            outline: None,
             fork: None,
             directions: None,
         }

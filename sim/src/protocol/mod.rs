@@ -21,7 +21,7 @@ use crate::plan::workload::Workload;
 use crate::plan::{CLIENTS, Plan};
 use crate::result::{Checkpoint, Run};
 use crate::spec::Spec;
-use crate::trace::{Sink, TextSink, json};
+use crate::trace::{LineSink, Sink, json};
 use crate::world::{Continuation, Watch};
 
 mod builder;
@@ -284,7 +284,7 @@ impl ProtocolType {
     /// Runs the protocol, and passes on the lines of its trace as JSON.
     pub fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
         match trace {
-            Some(sink) => self.execute(setting, None, Some(&mut |line| sink(json::parse(line)))),
+            Some(sink) => self.execute(setting, None, Some(&mut |line| sink(json::parse(&line.to_json())))),
             None => self.execute(setting, None, None),
         }
     }
@@ -306,7 +306,7 @@ impl ProtocolType {
         &self,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
-        trace: Option<TextSink<'_>>,
+        trace: Option<LineSink<'_>>,
     ) -> Run<AnyService> {
         let plan = &with_script(setting.plan, setting.script);
         self.simulator().execute(&Setting { plan, ..*setting }, watch, trace)

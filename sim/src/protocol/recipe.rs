@@ -19,7 +19,7 @@ use crate::plan::swarm::FaultModel;
 use crate::plan::workload::Workload;
 use crate::result::{Checkpoint, Run};
 use crate::spec::Spec;
-use crate::trace::TextSink;
+use crate::trace::LineSink;
 use crate::world::hooks::{EditConfig, Hooks};
 use crate::world::{Blueprint, Continuation, NodeType, Watch, isolation};
 
@@ -160,9 +160,9 @@ impl<S: Service> Simulator for Recipe<S> {
         &self,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
-        trace: Option<TextSink<'_>>,
+        trace: Option<LineSink<'_>>,
     ) -> Run<AnyService> {
-        untyped(self.with_blueprint(setting, |blueprint| blueprint.watched(watch).run_with_text(trace)))
+        untyped(self.with_blueprint(setting, |blueprint| blueprint.watched(watch).run_with_lines(trace)))
     }
 
     fn fork(

@@ -10,13 +10,13 @@ use crate::plan::Plan;
 use crate::plan::workload::{NextRequest, Workload};
 use crate::result::{Checkpoint, Run};
 use crate::spec::history::History;
-use crate::trace::TextSink;
+use crate::trace::LineSink;
 use crate::world::{Continuation, Watch};
 
 /// Simulates a protocol whose node type is erased. The builder provides it; unit tests script it.
 pub trait Simulator: Send + Sync {
     /// Executes one run, and reports its progress.
-    fn execute(&self, setting: &Setting<'_>, watch: Option<&dyn Watch>, trace: Option<TextSink<'_>>)
+    fn execute(&self, setting: &Setting<'_>, watch: Option<&dyn Watch>, trace: Option<LineSink<'_>>)
     -> Run<AnyService>;
 
     /// Runs until this many events have happened. Calls `then` with that moment and a function that

@@ -51,6 +51,9 @@ pub struct Diagnosis {
     pub figures: Option<Arc<Figures>>,
     /// The commands that nodes have ignored or aborted, in order.
     pub dropped_commands: Vec<DroppedCommand>,
+    /// A few lines of the trace as JSON, without causes and effects, if the plan asks for them.
+    #[doc(hidden)]
+    pub outline: Option<Arc<str>>,
     /// The estimated cost of a run of programs and of its control runs, in events.
     pub cost: u64,
     /// The machines of programs on which a property has held, each with the last such time.

@@ -1,72 +1,110 @@
 //! Writes and splits the JSON text of trace lines, without a tree of values in between.
 //!
-//! The splitter lives here because this crate is fully optimized in release builds, and its user,
-//! the crate of the reports, is not.
+//! This lives here because this crate is fully optimized in release builds, and its main user, the
+//! crate of the reports, is not.
 
 use std::borrow::Cow;
-use std::fmt::Display;
+use std::fmt::{self, Write};
 use std::ops::Range;
 
-use serde::Serializer;
 use serde_json::Value;
 
-/// Appends compact JSON to a buffer.
+use crate::base::id::NodeId;
+
+/// Appends text and compact JSON to a buffer.
 #[derive(Clone, Default)]
-pub(super) struct Writer(Vec<u8>);
+pub struct Writer {
+    text: String,
+    /// The output of serializers, which is not yet known to be text.
+    bytes: Vec<u8>,
+}
 
 impl Writer {
-    pub(super) fn as_str(&self) -> &str {
-        str::from_utf8(&self.0).expect("JSON is text")
+    /// Creates a writer with room for this many bytes.
+    pub fn with_capacity(bytes: usize) -> Writer {
+        Writer { text: String::with_capacity(bytes), bytes: Vec::new() }
     }
 
-    pub(super) fn clear(&mut self) -> &mut Writer {
-        self.0.clear();
+    /// Returns the text so far.
+    #[inline]
+    pub fn as_str(&self) -> &str {
+        &self.text
+    }
+
+    /// Returns the text.
+    pub fn into_string(self) -> String {
+        self.text
+    }
+
+    /// Returns the length of the text so far, in bytes.
+    #[inline]
+    pub fn position(&self) -> usize {
+        self.text.len()
+    }
+
+    /// Removes the text, and keeps its memory.
+    pub fn clear(&mut self) -> &mut Writer {
+        self.text.clear();
         self
     }
 
-    /// Returns the position of the text that `write` appends.
-    pub(super) fn span(&mut self, write: &dyn Fn(&mut Writer) -> &mut Writer) -> Range<usize> {
-        let start = self.0.len();
-        start..write(self).0.len()
+    /// Appends a text as it is.
+    pub fn raw(&mut self, text: &str) -> &mut Writer {
+        self.text.push_str(text);
+        self
     }
 
-    pub(super) fn raw(&mut self, json: &str) -> &mut Writer {
-        self.0.extend_from_slice(json.as_bytes());
+    /// Appends a character as it is.
+    pub fn char(&mut self, letter: char) -> &mut Writer {
+        self.text.push(letter);
+        self
+    }
+
+    /// Appends a formatted text as it is.
+    pub fn format(&mut self, text: fmt::Arguments<'_>) -> &mut Writer {
+        // A faulty `Display` of a protocol only shortens its own text.
+        let _ = self.text.write_fmt(text);
         self
     }
 
     /// Appends a copy of earlier text.
     pub(super) fn repeat(&mut self, earlier: Range<usize>) -> &mut Writer {
-        self.0.extend_from_within(earlier);
+        self.text.extend_from_within(earlier);
         self
     }
 
-    pub(super) fn number(&mut self, number: u64) -> &mut Writer {
-        self.write(|out| out.serialize_u64(number))
+    /// Appends the name of a node, without quotes.
+    pub(super) fn node(&mut self, node: NodeId) -> &mut Writer {
+        self.char('n').number(node.index() as u64 + 1)
     }
 
-    pub(super) fn string(&mut self, text: &str) -> &mut Writer {
-        self.write(|out| out.serialize_str(text))
+    /// Appends a number.
+    pub fn number(&mut self, mut number: u64) -> &mut Writer {
+        let (mut digits, mut start) = ([0; 20], 20);
+        while start == digits.len() || number > 0 {
+            start -= 1;
+            (digits[start], number) = (b'0' + (number % 10) as u8, number / 10);
+        }
+        digits[start..].iter().for_each(|digit| self.text.push(char::from(digit & 0x7f)));
+        self
     }
 
-    pub(super) fn display(&mut self, text: &dyn Display) -> &mut Writer {
-        self.write(|out| out.collect_str(text))
+    /// Appends a text as a JSON string.
+    pub fn string(&mut self, text: &str) -> &mut Writer {
+        // Without an early exit, the compiler tests many bytes at once.
+        if text.bytes().fold(false, |found, byte| found | (byte < b' ') | (byte == b'"') | (byte == b'\\')) {
+            return self.value(&text);
+        }
+        self.char('"').raw(text).char('"')
     }
 
-    pub(super) fn value(&mut self, value: &dyn erased_serde::Serialize) -> &mut Writer {
-        self.write(|out| erased_serde::serialize(value, out))
-    }
-
-    /// A value that JSON cannot express, such as a map with tuples as keys, becomes a string with
-    /// the reason: a trace must not change the outcome of its run.
-    fn write(
-        &mut self,
-        write: impl FnOnce(&mut serde_json::Serializer<&mut Vec<u8>>) -> serde_json::Result<()>,
-    ) -> &mut Writer {
-        let start = self.0.len();
-        if let Err(error) = write(&mut serde_json::Serializer::new(&mut self.0)) {
-            self.0.truncate(start);
-            self.raw(&Value::from(format!("<cannot be written as JSON: {error}>")).to_string());
+    /// Appends a value as JSON. One that JSON cannot express, such as a map with tuples as keys,
+    /// becomes a string with the reason: a trace must not change the outcome of its run.
+    pub fn value(&mut self, value: &dyn erased_serde::Serialize) -> &mut Writer {
+        self.bytes.clear();
+        match erased_serde::serialize(value, &mut serde_json::Serializer::new(&mut self.bytes)) {
+            Ok(()) => self.text.push_str(str::from_utf8(&self.bytes).expect("JSON is text")),
+            Err(error) => return self.string(&format!("<cannot be written as JSON: {error}>")),
         }
         self
     }
@@ -154,6 +192,38 @@ impl<'a> Iterator for Items<'a> {
     }
 }
 
+/// Returns the JSON text of each key and value of a compact object. Any other value has none.
+pub fn members(json: &str) -> Members<'_> {
+    Members(json.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or_default())
+}
+
+/// The iterator of [`members`].
+pub struct Members<'a>(&'a str);
+
+impl<'a> Iterator for Members<'a> {
+    type Item = (&'a str, &'a str);
+
+    #[inline(never)]
+    fn next(&mut self) -> Option<(&'a str, &'a str)> {
+        take(&mut self.0).zip(take(&mut self.0))
+    }
+}
+
+/// Returns the JSON text of a value of a compact object. It reads no further than that value, so it
+/// is faster than an [`Object`] for a single key. The key must need no escaping.
+pub fn get<'a>(json: &'a str, key: &str) -> Option<&'a str> {
+    members(json).find(|(quoted, _)| is_key(quoted, key)).map(|(_, value)| value)
+}
+
+fn is_key(quoted: &str, key: &str) -> bool {
+    quoted.len() == key.len() + 2 && quoted.bytes().skip(1).zip(key.bytes()).all(|(a, b)| a == b)
+}
+
+/// Returns whether JSON text contains a part. Reports search through all details of a run.
+pub fn contains(json: &str, part: &str) -> bool {
+    json.contains(part)
+}
+
 /// A JSON object whose values are still text.
 #[derive(Default)]
 pub struct Object<'a>(Vec<Member<'a>>);
@@ -170,11 +240,9 @@ impl<'a> Object<'a> {
     /// Splits valid, compact JSON. Returns `None` if it is not an object. Other text gives
     /// meaningless members, but no panic.
     pub fn split(json: &'a str) -> Option<Object<'a>> {
-        let mut rest = json.strip_prefix('{')?.strip_suffix('}')?;
+        let rest = Members(json.strip_prefix('{')?.strip_suffix('}')?);
         let mut members = Vec::with_capacity(12);
-        while let (Some(key), Some(json)) = (take(&mut rest), take(&mut rest)) {
-            members.push(Member { key, json, text: string(json) });
-        }
+        members.extend(rest.map(|(key, json)| Member { key, json, text: string(json) }));
         Some(Object(members))
     }
 
@@ -184,9 +252,7 @@ impl<'a> Object<'a> {
     }
 
     fn member(&self, key: &str) -> Option<&Member<'a>> {
-        let key = key.as_bytes();
-        let matches = |quoted: &[u8]| quoted.len() == key.len() + 2 && quoted[1..].iter().zip(key).all(|(a, b)| a == b);
-        self.0.iter().rfind(|member| matches(member.key.as_bytes()))
+        self.0.iter().rfind(|member| is_key(member.key, key))
     }
 
     /// Returns the JSON text of a value. The key must need no escaping.
@@ -205,20 +271,6 @@ impl<'a> Object<'a> {
     #[inline(never)]
     pub fn number(&self, key: &str) -> Option<u64> {
         self.get(key)?.parse().ok()
-    }
-
-    /// Returns the object without the members that have these keys. Empty if none remain.
-    pub fn without(&self, keys: &[&str]) -> String {
-        let stays = |member: &&Member<'_>| !keys.contains(&member.key.trim_matches('"'));
-        let rest: Vec<&Member<'_>> = self.0.iter().filter(stays).collect();
-        if rest.is_empty() {
-            return String::new();
-        }
-        let mut json = String::with_capacity(1 + rest.iter().map(|of| of.key.len() + of.json.len() + 2).sum::<usize>());
-        for member in rest {
-            json.extend([if json.is_empty() { "{" } else { "," }, member.key, ":", member.json]);
-        }
-        json + "}"
     }
 }
 
@@ -239,7 +291,7 @@ mod tests {
         assert_eq!(rebuilt, value);
         assert_eq!((object.text("a"), object.text("e"), object.number("e")), (value["a"].as_str(), None, Some(7)));
         assert_eq!(items(object.get("b").unwrap()).map(parse).collect::<Value>(), value["b"]);
-        assert_eq!(object.without(&["a", "b", "e"]), r#"{"d\"":{},"f":""}"#);
+        assert_eq!((get(&text, "e"), get(&text, "c")), (Some("7"), None));
         for (end, _) in text.char_indices() {
             assert!(Object::split(&format!("{}}}", &text[..end])).is_some() || end == 0);
         }
@@ -257,6 +309,15 @@ mod tests {
     fn deeply_nested_values_are_parsed() {
         let deep = (0..100).fold(json!(1), |inner, _| json!({ "next": [inner] }));
         assert_eq!(parse(&deep.to_string()), deep);
+    }
+
+    #[test]
+    fn strings_and_numbers_are_written_as_the_serializer_does() {
+        for (text, number) in [("", 0), ("é\u{7f}/", 10), ("\"", 99), ("\\", 12_345), ("\u{1}\n", u64::MAX)] {
+            let mut writer = Writer::default();
+            writer.char('[').string(text).char(',').number(number).char(']');
+            assert_eq!(writer.as_str(), json!([text, number]).to_string());
+        }
     }
 
     #[test]

@@ -5,6 +5,8 @@
 
 use std::panic::Location;
 
+use super::line::{Extent, Line};
+
 /// Effects of one class can stand for each other: a wrapper may turn a reply into a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Class {
@@ -25,39 +27,63 @@ pub(crate) type Call = (Fingerprint, &'static Location<'static>);
 #[derive(Clone, Default)]
 pub(crate) struct Sources {
     pub(crate) calls: Vec<Call>,
-    /// Each with its name, unless traces omit it.
-    pub(crate) effects: Vec<(Fingerprint, Option<String>)>,
+    effects: Vec<Requested>,
+}
+
+#[derive(Clone, Copy)]
+struct Requested {
+    fingerprint: Fingerprint,
+    /// In the buffer of the event's line. It is empty if traces omit the effect.
+    name: Extent,
+    location: Option<&'static Location<'static>>,
 }
 
 impl Sources {
-    /// Returns the name and the `file:line` of each effect whose call is certain, and forgets all.
-    pub(super) fn take(&mut self) -> Vec<(String, String)> {
-        let Sources { mut calls, effects } = std::mem::take(self);
-        let mut unchanged = |effect| Some(calls.remove(calls.iter().position(|(call, _)| *call == effect)?).1);
-        let mut found = Vec::from_iter(effects.iter().map(|(effect, _)| unchanged(*effect)));
+    pub(super) fn add_effect(&mut self, fingerprint: Fingerprint, name: Extent) {
+        self.effects.push(Requested { fingerprint, name, location: None });
+    }
+
+    /// Adds the name and the `file:line` of each effect whose call is certain, and forgets all.
+    pub(super) fn move_to(&mut self, line: &mut Line) {
+        self.pair();
+        for Requested { name, location, .. } in self.effects.drain(..) {
+            let Some(location) = location.filter(|it| name.0 < name.1 && !is_in_adapter(it.file())) else { continue };
+            let start = line.buffer.position();
+            let place = (start, line.buffer.raw(location.file()).char(':').number(location.line().into()).position());
+            let is_same = |one: Extent, other: Extent| line.at(one) == line.at(other);
+            if !line.sources.iter().any(|known| is_same(known.0, name) && is_same(known.1, place)) {
+                line.sources.push((name, place));
+            }
+        }
+        self.calls.clear();
+    }
+
+    fn pair(&mut self) {
+        let Sources { calls, effects } = self;
+        for effect in effects.iter_mut() {
+            effect.location =
+                calls.iter().position(|(call, _)| *call == effect.fingerprint).map(|at| calls.remove(at).1);
+        }
+        if calls.is_empty() {
+            return;
+        }
         // A wrapper has changed the others. Their order identifies them, unless it has also added
         // or removed some.
         for class in [Class::Output, Class::Timer, Class::Write] {
-            let open = Vec::from_iter((0..found.len()).filter(|at| found[*at].is_none() && effects[*at].0.0 == class));
-            let calls = Vec::from_iter(calls.iter().filter(|((other, _), _)| *other == class));
-            if open.len() == calls.len() {
-                open.into_iter().zip(calls).for_each(|(at, (_, location))| found[at] = Some(*location));
+            let is_open = |effect: &Requested| effect.location.is_none() && effect.fingerprint.0 == class;
+            let calls = calls.iter().filter(|((other, _), _)| *other == class);
+            if effects.iter().filter(|effect| is_open(effect)).count() == calls.clone().count() {
+                let open = effects.iter_mut().filter(|effect| is_open(effect));
+                open.zip(calls).for_each(|(effect, (_, location))| effect.location = Some(*location));
             }
         }
-        let mut sources = Vec::new();
-        for ((_, name), location) in effects.into_iter().zip(found) {
-            let location = location.filter(|location| !is_in_adapter(location.file()));
-            let source = name.zip(location.map(|location| format!("{}:{}", location.file(), location.line())));
-            sources.extend(source.filter(|source| !sources.contains(source)));
-        }
-        sources
     }
 }
 
 /// The lines of this crate's adapters say nothing about the code that they host.
 fn is_in_adapter(file: &str) -> bool {
     let root = &file!()[..file!().len() - "trace/sources.rs".len()];
-    file.split_once(root).is_some_and(|(_, rest)| rest.starts_with("adapters"))
+    file.contains("adapters") && file.split_once(root).is_some_and(|(_, rest)| rest.starts_with("adapters"))
 }
 
 #[cfg(test)]
@@ -70,10 +96,14 @@ mod tests {
         let second = Location::caller();
         let mut sources = Sources {
             calls: calls.iter().zip([first, second]).map(|(digest, at)| ((Class::Write, *digest), at)).collect(),
-            effects: effects.iter().map(|digest| ((Class::Write, *digest), Some(digest.to_string()))).collect(),
+            effects: Vec::new(),
         };
+        let (mut line, mut pairs) = (Line::default(), Vec::new());
+        effects.iter().for_each(|digest| sources.add_effect((Class::Write, *digest), line.add(&digest.to_string())));
+        sources.move_to(&mut line);
         let position = |at: &str| usize::from(at.ends_with(&format!(":{}", second.line())));
-        sources.take().iter().map(|(name, at)| (name.parse().unwrap(), position(at))).collect()
+        line.for_each_source(&mut |name, at| pairs.push((name.parse().unwrap(), position(at))));
+        pairs
     }
 
     #[test]

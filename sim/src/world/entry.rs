@@ -16,7 +16,7 @@ use crate::plan::workload::Workload;
 use crate::plan::{Fork, Plan};
 use crate::result::{Checkpoint, Run};
 use crate::spec::Spec;
-use crate::trace::{Recorder, Sink, TextSink};
+use crate::trace::{LineSink, Outliner, Recorder, Scope, Sink};
 
 /// Runs a cluster of `N` through `plan`, from `seed`. The same arguments always give the same
 /// result, on every machine; a trace changes nothing.
@@ -133,11 +133,12 @@ impl<'a, S: Spec> Blueprint<'a, S> {
 }
 
 impl Core<'_> {
-    pub(super) fn run(&mut self, mut trace: Option<TextSink<'_>>) {
+    pub(super) fn run(&mut self, mut trace: Option<LineSink<'_>>) {
         let is_traced = trace.is_some();
-        let is_recorded = is_traced && !super::probe::wants_only_inspections();
-        self.recorder = is_recorded.then(|| Box::new(Recorder::new(self.hosting().map(|_| self.plan.nodes))));
-        self.inspects_messages |= is_recorded;
+        let scope = is_traced.then(super::probe::scope).filter(|scope| *scope != Scope::Inspections);
+        self.recorder = scope.map(|scope| Box::new(Recorder::new(scope, self.hosting().map(|_| self.plan.nodes))));
+        self.outliner = self.plan.outline.filter(|_| !is_traced).map(|outline| Box::new(Outliner::new(outline)));
+        self.inspects_messages |= scope.is_some();
         let mut step = |core: &mut Core<'_>| match &mut trace {
             Some(sink) => core.traced_step(sink),
             None => core.step(),
@@ -148,5 +149,6 @@ impl Core<'_> {
         }
         while is_traced && step(self) {}
         self.run_to_end();
+        self.diagnosis.outline = self.outliner.take().map(|outliner| outliner.finish().into());
     }
 }

@@ -2,13 +2,11 @@
 //!
 //! An explanation repeats its run for this, once it has chosen its steps.
 
-use serde::Serialize;
-
 use super::Core;
 use crate::base::id::NodeId;
 use crate::facts::view::Update;
 use crate::node::Node;
-use crate::trace::{Recorder, TextSink, fields};
+use crate::trace::{LineSink, Recorder, Restarted, fields};
 
 /// The facts to add to the line of an event.
 #[derive(Clone, Default, Debug)]
@@ -33,16 +31,6 @@ pub(crate) struct BugSwitch<N: Node> {
     pub(crate) adopt: fn(&mut N, &N::Config),
 }
 
-/// The state of a node that starts from the durable records of a disk.
-#[derive(Serialize)]
-pub(super) struct Restarted {
-    pub(super) node: NodeId,
-    pub(super) data: Vec<Update>,
-    /// Whether the data has all cells.
-    #[serde(rename = "whole", skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_whole: bool,
-}
-
 /// The part of an inspection that needs the protocol's types.
 pub(super) trait Inspector {
     /// Returns the `Debug` text of a node, which is its last one while it is down.
@@ -56,7 +44,7 @@ pub(super) trait Inspector {
 impl Core<'_> {
     /// Takes a step, and inspects its event. Without a recorder, the results get a line of their
     /// own.
-    pub(super) fn inspected_step(&mut self, inspection: &Inspection, sink: &mut TextSink<'_>) -> bool {
+    pub(super) fn inspected_step(&mut self, inspection: &Inspection, sink: &mut LineSink<'_>) -> bool {
         let (events, nodes) = (self.coverage.events, self.machines.len());
         let node = inspection.fields.filter(|node| node.index() < nodes);
         let before = node.and_then(|node| self.nodes().debug_text(node));
@@ -86,10 +74,10 @@ impl Core<'_> {
         let mut own = Recorder::default();
         own.line("inspection").number("id", self.coverage.events);
         let recorder = self.recorder.as_deref_mut().unwrap_or(&mut own);
-        texts.into_iter().for_each(|(old, new)| recorder.add_list("fields", &fields::changes(&old, &new)));
-        if !disks.is_empty() {
-            recorder.add_list("disks", &disks);
+        if let Some((old, new)) = texts {
+            recorder.draft.list("fields", fields::changes(&old, &new));
         }
+        recorder.draft.set_disks(disks);
         if self.recorder.is_none() {
             own.flush(sink);
         }

@@ -7,10 +7,10 @@ use std::sync::OnceLock;
 
 use super::hooks::Hooks;
 use crate::base::rng::Seed;
-use crate::trace::TextSink;
+use crate::trace::LineSink;
 
 /// Calls a function exactly once, with the entropy of a seed, and passes on its trace.
-pub type Isolation = fn(Seed, Option<TextSink<'_>>, &mut dyn FnMut(Option<TextSink<'_>>));
+pub type Isolation = fn(Seed, Option<LineSink<'_>>, &mut dyn FnMut(Option<LineSink<'_>>));
 
 static ISOLATION: OnceLock<Isolation> = OnceLock::new();
 
@@ -31,8 +31,8 @@ pub(super) fn applies(hooks: &Hooks) -> bool {
 pub(crate) fn isolate<T>(
     hooks: &Hooks,
     seed: Seed,
-    trace: Option<TextSink<'_>>,
-    mut work: impl FnMut(Option<TextSink<'_>>) -> T,
+    trace: Option<LineSink<'_>>,
+    mut work: impl FnMut(Option<LineSink<'_>>) -> T,
 ) -> T {
     let Some(isolation) = isolation(hooks) else { return work(trace) };
     let mut result = None;

@@ -9,7 +9,7 @@ use super::Core;
 use super::inspection::Inspection;
 use crate::base::digest::digest_of;
 use crate::check::Violation;
-use crate::trace::TextSink;
+use crate::trace::{LineSink, Scope};
 
 /// The functions through which the program observes runs. All are called on the thread of the
 /// run.
@@ -20,8 +20,8 @@ pub struct Probe {
     pub before_event: fn(u64) -> Option<fn()>,
     /// Returns what to add to the line of the event with this number.
     pub inspection: fn(u64) -> Option<Inspection>,
-    /// Returns whether a traced run records nothing but the results of its inspections.
-    pub wants_only_inspections: fn() -> bool,
+    /// Returns how much a traced run records.
+    pub scope: fn() -> Scope,
     /// Returns the log records since the last call. They become notes of the current event.
     pub take_logs: fn() -> Vec<String>,
     /// Describes the panic that has just ended a run; only a panic hook knows its location. If it
@@ -38,14 +38,14 @@ impl Probe {
     }
 }
 
-pub(super) fn wants_only_inspections() -> bool {
-    PROBE.get().is_some_and(|probe| (probe.wants_only_inspections)())
+pub(super) fn scope() -> Scope {
+    PROBE.get().map_or(Scope::All, |probe| (probe.scope)())
 }
 
 impl Core<'_> {
     /// Takes a step and writes its line. The line of an event that panics is written too, before
     /// the panic passes through.
-    pub(super) fn traced_step(&mut self, sink: &mut TextSink<'_>) -> bool {
+    pub(super) fn traced_step(&mut self, sink: &mut LineSink<'_>) -> bool {
         let before = self.coverage.events;
         if let Some(breakpoint) = PROBE.get().and_then(|probe| (probe.before_event)(before + 1)) {
             self.nodes().expose(before + 1, breakpoint);
@@ -78,7 +78,7 @@ impl Core<'_> {
 
     /// Marks that the handler has returned, and that its effects are traced as they are applied.
     pub(super) fn before_traced_effect(&mut self) {
-        self.applying = Some(self.coverage.events);
+        self.recorder.iter_mut().for_each(|recorder| recorder.applying = Some(self.coverage.events));
         self.note_logs();
     }
 
@@ -90,7 +90,7 @@ impl Core<'_> {
 
     #[cold]
     fn trace_panic(&mut self, payload: &(dyn Any + Send)) {
-        if self.applying != Some(self.coverage.events) {
+        if self.recorder.as_ref().is_some_and(|recorder| recorder.applying != Some(self.coverage.events)) {
             // The protocol's serializers may be what panicked. Only the first panic is reported.
             let trace = || self.with_nodes(|nodes, core| nodes.trace_requested_effects(core));
             drop(panic::catch_unwind(AssertUnwindSafe(trace)));

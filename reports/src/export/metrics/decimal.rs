@@ -32,6 +32,9 @@ impl Decimal {
 
     /// Reads a plain number or a truth value: `7`, `-0.25`, `true`.
     pub(super) fn parse(text: &str) -> Option<Decimal> {
+        if let (Some(b'0'..=b'9'), Ok(whole)) = (text.as_bytes().first(), text.parse::<u64>()) {
+            return Some(Decimal::whole(whole));
+        }
         if let Ok(truth) = text.parse::<bool>() {
             return Some(Decimal::whole(truth));
         }

@@ -1,9 +1,9 @@
 //! What the events of a run do to its metrics.
 
-use serde_json::Value;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::{Map, Set};
 use shaketable_sim::base::time::{Instant, Span};
+use shaketable_sim::trace::json;
 
 use super::catalogue::{self as metric, Metric};
 use super::decimal::Decimal;
@@ -204,7 +204,7 @@ impl Measured {
                     self.record(metric::SYNC_DURATION, event.lane, event.at, Decimal::seconds(took));
                 }
             }
-            if event.detail.contains("\"sync, and then:\"") {
+            if json::contains(&event.detail, "\"sync, and then:\"") {
                 requested.get_or_insert_with(event.lane, || place);
             }
         }
@@ -213,14 +213,15 @@ impl Measured {
     fn messages(&mut self, recording: &Recording) {
         let is_node = |lane: &LaneAt| recording.lane(*lane).kind == LaneKind::Node;
         for (place, event) in recording.placed().filter(|(_, event)| is_node(&event.lane)) {
-            let detail: Value = event.detail.parse().unwrap_or_default();
+            let text = |object, key: &str| json::get(object, key).and_then(json::string);
             let (node, name) = (Some(event.lane), recording.lane(event.lane).name.as_str());
-            for effect in detail["effects"].as_array().into_iter().flatten() {
-                if let (Some(peer), Some(message)) = (effect["send"].as_str(), effect["msg"].as_str())
+            for effect in json::items(json::get(&event.detail, "effects").unwrap_or_default()) {
+                if let Some(peer) = text(effect, "send")
+                    && let Some(message) = text(effect, "msg")
                     && peer != name
                 {
-                    self.count(metric::SENT, node, &[("message", message)], event.at);
-                    self.points(metric::SEND_FAILURES, node, &[("peer", peer)]);
+                    self.count(metric::SENT, node, &[("message", &message)], event.at);
+                    self.points(metric::SEND_FAILURES, node, &[("peer", &peer)]);
                 }
             }
             let mut dropped = |from: LaneAt, to: LaneAt, reason: &str| {
@@ -232,7 +233,8 @@ impl Measured {
                 dropped(event.lane, lost.to, "network");
             }
             if let ("dropped", Some(from)) = (recording.kinds.word(event.kind), event.from.filter(is_node)) {
-                dropped(from, event.lane, if detail["why"] == "node down" { "down" } else { "network" });
+                let is_down = text(&event.detail, "why").is_some_and(|why| why == "node down");
+                dropped(from, event.lane, if is_down { "down" } else { "network" });
             }
         }
     }

@@ -1,91 +1,93 @@
 //! Entries at a point in time: events, messages, marks and counters.
 
-use serde_json::{Map, Value, json};
+use serde_json::json;
+use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted;
+use shaketable_sim::trace::json::Writer;
 
-use super::{MOMENT, NETWORK, Of, Row, Sheet};
-use crate::collect::CollectSorted;
-use crate::recording::{Event, LaneAt, LaneKind, Place};
-
-/// Fields that are not repeated in an event's arguments.
-const SHOWN: [&str; 5] = ["t", "id", "kind", "node", "client"];
+use super::{Entry, MOMENT, NETWORK, Of, Sheet, begin, begin_slice};
+use crate::recording::{LaneAt, LaneKind, Place};
 
 impl Sheet<'_, '_> {
     /// Adds the selected events that nodes and clients handled, and the messages between them.
+    ///
+    /// The slice of an event does not begin before the previous slice of its lane has ended, nor
+    /// before that of its sender has begun. Perfetto reads all slices of one time before the arrows
+    /// of that time, and ties an arrow to the innermost slice. Of two slices of a row that began
+    /// together, one would get all arrows.
     pub(super) fn events(&mut self) {
         let view = self.view;
-        let drawn = |event: &Event| view.lane_kind(event.lane) != LaneKind::World && !view.recording.passes(event);
-        let begins = self.begins(drawn);
-        let mut sends: sorted::Map<Place, Vec<Place>> = sorted::Map::new();
-        for (place, _) in view.events().filter(|(_, event)| drawn(event)) {
-            let origin = view.origin(place).map(|origin| origin.event).filter(|from| view.wants(*from));
-            if let Some(from) = origin.filter(|from| drawn(view.recording.event(*from))) {
-                sends.get_or_default(from).push(place);
+        let (mut begins, mut free) = (vec![0; view.recording.events.len()], vec![0; view.recording.lanes.len()]);
+        for &place in &view.places {
+            if !self.has_slice(place) {
+                continue;
             }
+            let (event, sender) = (view.recording.event(place), self.sender(place));
+            let sent = sender.map_or(0, |sender| begins[sender.0 as usize]);
+            let at = event.at.as_nanos().max(free[event.lane.0 as usize]).max(sent);
+            (begins[place.0 as usize], free[event.lane.0 as usize]) = (at, at + MOMENT);
+            self.add_row(event.lane, Of::Events);
+            self.entries.push((at, Entry::Event(place)));
+            self.arrows.extend(sender.map(|sender| (sender, place)));
         }
-        let arrives: sorted::Set<Place> = sends.values().flatten().copied().collect_set();
-        for (place, event) in view.events().filter(|(_, event)| drawn(event)) {
-            let row = self.row(event.lane, Of::Events);
-            let at = begins[&place];
-            let mut args = self.args(place, event);
-            if at != event.at.as_nanos() {
-                args["at_ns"] = json!(event.at.as_nanos());
-            }
-            let mut more = json!({ "dur": super::micros(MOMENT), "cat": view.kind(event) });
-            more["args"] = args;
-            self.line("X", row, at, &view.name(event), more);
-            if arrives.contains(&place) {
-                self.flow("f", row, at, place);
-            }
-            for arrival in sends.get(&place).into_iter().flatten() {
-                self.flow("s", row, at, *arrival);
-            }
-        }
+        self.arrows.compact_sort();
     }
 
-    /// The beginning of each event's slice: not before the previous slice of its lane has ended,
-    /// nor before that of its sender has begun.
-    ///
-    /// Perfetto reads all slices of one time before the arrows of that time, and ties an arrow to
-    /// the innermost slice. Of two slices of a row that began together, one would get all arrows.
-    fn begins(&self, drawn: impl Fn(&Event) -> bool) -> sorted::Map<Place, u64> {
-        let mut begins = sorted::Map::new();
-        let mut free: sorted::Map<LaneAt, u64> = sorted::Map::new();
-        for (place, event) in self.view.events().filter(|(_, event)| drawn(event)) {
-            let sent = self.view.origin(place).and_then(|origin| begins.get(&origin.event).copied());
-            let free = free.get_or_default(event.lane);
-            let begin = event.at.as_nanos().max(*free).max(sent.unwrap_or(0));
-            *free = begin + MOMENT;
-            begins.insert(place, begin);
-        }
-        begins
+    fn has_slice(&self, place: Place) -> bool {
+        let (view, event) = (self.view, self.view.recording.event(place));
+        view.wants(place) && view.lane_kind(event.lane) != LaneKind::World && !view.recording.passes(event)
     }
 
-    /// Adds one end of a message's arrow. Each arrival has an arrow of its own.
-    fn flow(&mut self, phase: &str, row: Row, at: u64, arrival: Place) {
-        let name = self.view.message_name(self.view.recording.event(arrival));
-        let mut more = json!({ "cat": "message", "id": arrival.0 });
-        if phase == "f" {
-            more["bp"] = json!("e");
-        }
-        self.line(phase, row, at, &name, more);
+    /// Returns the event at which the arrow to an event begins.
+    fn sender(&self, arrival: Place) -> Option<Place> {
+        Some(self.view.origin(arrival)?.event).filter(|sender| self.has_slice(*sender))
     }
 
-    fn args(&self, place: Place, event: &Event) -> Value {
-        let mut args = Map::new();
-        args.insert("event".to_owned(), json!(event.number));
-        args.insert("happened".to_owned(), json!(self.view.happened(event)));
-        if let Value::Object(line) = self.view.recording.line(event) {
-            args.extend(line.into_iter().filter(|(key, _)| !SHOWN.contains(&key.as_str())));
+    pub(super) fn write_event<'w>(&self, place: Place, at: u64, out: &'w mut Writer) -> &'w mut Writer {
+        let (view, event) = (self.view, self.view.recording.event(place));
+        let row = self.row(event.lane, Of::Events);
+        self.begin_args(place, begin_slice(row, (at, at + MOMENT), &view.name(event), view.kind(event), out));
+        if at != event.at.as_nanos() {
+            out.raw(",\"at_ns\":").number(event.at.as_nanos());
         }
-        let changes: Map<String, Value> =
-            self.view.changes(place).map(|(field, value)| (field.to_owned(), json!(value))).collect();
-        if !changes.is_empty() {
-            args.insert("changes".to_owned(), Value::Object(changes));
+        out.raw("}}");
+        // Each arrival has an arrow of its own.
+        let mut flow = |phase: &str, arrival: Place, end: &str| {
+            begin(phase, row, at, &view.message_name(view.recording.event(arrival)), out);
+            out.raw(",\"cat\":\"message\",\"id\":").number(arrival.0.into()).raw(end);
+        };
+        if self.sender(place).is_some() {
+            flow("f", place, ",\"bp\":\"e\"}");
         }
-        let also = [("again", event.again), ("held", event.held), ("routine", event.routine)];
-        args.extend(also.into_iter().filter(|(_, is)| *is).map(|(name, _)| (name.to_owned(), json!(true))));
-        Value::Object(args)
+        let later = &self.arrows[self.arrows.partition_point(|(sender, _)| *sender < place)..];
+        later.iter().take_while(|(sender, _)| *sender == place).for_each(|(_, arrival)| flow("s", *arrival, "}"));
+        out
+    }
+
+    /// Writes the arguments of an event, without their closing brace.
+    fn begin_args<'w>(&self, place: Place, out: &'w mut Writer) -> &'w mut Writer {
+        let (recording, event) = (self.view.recording, self.view.recording.event(place));
+        out.raw("{\"event\":").number(event.number).raw(",\"happened\":").string(&self.view.happened(event));
+        if let Some(cause) = recording.cause_number(event) {
+            out.raw(",\"cause\":").number(cause);
+        }
+        recording.write_rest(event, out);
+        let mut has_changes = false;
+        for (field, value) in self.view.changes(place) {
+            out.raw(if has_changes { "," } else { ",\"changes\":{" }).string(field).char(':').string(value);
+            has_changes = true;
+        }
+        out.raw(if has_changes { "}" } else { "" });
+        out.raw(if event.again { ",\"again\":true" } else { "" }).raw(if event.held { ",\"held\":true" } else { "" });
+        out.raw(if event.routine { ",\"routine\":true" } else { "" })
+    }
+
+    pub(super) fn write_mark<'w>(&self, place: Place, at: u64, out: &'w mut Writer) -> &'w mut Writer {
+        let (view, event) = (self.view, self.view.recording.event(place));
+        let (name, scope) =
+            if view.recording.passes(event) { (view.message(event), "t") } else { ("heal".into(), "p") };
+        begin("i", self.row(event.lane, Of::Events), at, &name, out).raw(",\"s\":").string(scope);
+        self.begin_args(place, out.raw(",\"cat\":").string(view.kind(event)).raw(",\"args\":")).raw("}}")
     }
 
     /// Adds marks for messages that did not arrive, for healing, and for the violation.
@@ -93,22 +95,12 @@ impl Sheet<'_, '_> {
         let (view, recording) = (self.view, self.view.recording);
         for (place, event) in view.events() {
             let at = event.at.as_nanos();
-            if recording.passes(event) {
-                let row = self.row(event.lane, Of::Events);
-                let args = self.args(place, event);
-                self.line(
-                    "i",
-                    row,
-                    at,
-                    &view.message(event),
-                    json!({ "s": "t", "cat": view.kind(event), "args": args }),
-                );
-            } else if view.kind(event) == "heal" {
-                let row = self.row(event.lane, Of::Events);
-                self.line("i", row, at, "heal", json!({ "s": "p", "cat": "heal", "args": self.args(place, event) }));
+            if recording.passes(event) || view.kind(event) == "heal" {
+                self.add_row(event.lane, Of::Events);
+                self.entries.push((at, Entry::Mark(place)));
             }
             for lost in view.lost(place) {
-                let row = self.row(event.lane, Of::Events);
+                let row = self.add_row(event.lane, Of::Events);
                 let name = format!("{} to {} lost", recording.labels.word(lost.label), recording.lane(lost.to).name);
                 self.line("i", row, at, &name, json!({ "s": "t", "cat": "lost", "args": { "event": event.number } }));
             }
@@ -117,7 +109,7 @@ impl Sheet<'_, '_> {
         let at = violation.at.as_nanos();
         if (self.from..=self.to).contains(&at) {
             let lane = violation.event.map_or(LaneAt(0), |place| recording.event(place).lane);
-            let row = self.row(lane, Of::Events);
+            let row = self.add_row(lane, Of::Events);
             let args = json!({ "story": violation.story });
             self.line("i", row, at, &violation.signature, json!({ "s": "g", "cat": "violation", "args": args }));
         }
@@ -127,33 +119,31 @@ impl Sheet<'_, '_> {
     /// all events, selected or not.
     pub(super) fn counters(&mut self) {
         let (view, recording) = (self.view, self.view.recording);
-        let mut steps: sorted::Map<(Row, &str), sorted::Map<u64, i64>> = sorted::Map::new();
-        let network = (self.process(NETWORK), 0);
-        for (place, event) in recording.placed() {
-            let commit = view.changes(place).find(|(field, _)| *field == "commit");
-            if let Some(commit) = commit.and_then(|(_, value)| value.parse().ok()) {
-                let row = ((event.lane.0 + 1), 0);
-                steps.get_or_default((row, "commit")).insert(event.at.as_nanos(), commit);
-            }
-            // A message that is held is still in flight.
-            let sent = view.origin(place).filter(|origin| origin.sent && view.kind(event) != "held");
-            if let Some(sent) = sent {
-                let on_way = steps.get_or_default((network, "messages in flight"));
-                *on_way.get_or_default(recording.event(sent.event).at.as_nanos()) += 1;
-                *on_way.get_or_default(event.at.as_nanos()) -= 1;
+        let mut steps: sorted::Map<u32, Vec<(u64, i64)>> = sorted::Map::new();
+        let (network, commit) = (self.process(NETWORK), recording.fields.find("commit"));
+        for change in recording.changes.iter().filter(|change| Some(change.field) == commit) {
+            if let (event, Ok(commit)) = (recording.event(change.event), recording.values.word(change.value).parse()) {
+                steps.get_or_default(event.lane.0 + 1).push((event.at.as_nanos(), commit));
             }
         }
-        for ((row, name), steps) in steps {
-            self.rows.get_or_default(row);
-            let mut sum = 0;
-            let summed = steps.into_iter().map(|(at, step)| {
-                sum = if row == network { sum + step } else { step };
-                (at.max(self.from), sum)
-            });
-            // Of the values before the timeline begins, only the last one counts.
-            let values: sorted::Map<u64, i64> = summed.collect();
-            for (at, value) in values.range(..=self.to).map(|(at, value)| (*at, *value)) {
-                self.line("C", row, at, name, json!({ "args": { name: value } }));
+        // A message that is held is still in flight.
+        let held = recording.kinds.find("held");
+        for (place, event) in recording.placed().filter(|(_, event)| Some(event.kind) != held) {
+            if let Some(sent) = view.origin(place).filter(|origin| origin.sent) {
+                let sent = recording.event(sent.event);
+                steps.get_or_default(network).extend([(sent.at.as_nanos(), 1), (event.at.as_nanos(), -1)]);
+            }
+        }
+        for (process, mut steps) in steps {
+            self.rows.get_or_default((process, 0));
+            steps.compact_sort_by_key(|(at, _)| *at);
+            let mut value = 0;
+            // Of the values at one time, or before the timeline begins, only the last one counts.
+            for steps in steps.chunk_by(|one, next| one.0.max(self.from) == next.0.max(self.from)) {
+                value = steps.iter().fold(value, |sum, (_, step)| if process == network { sum + step } else { *step });
+                if steps[0].0 <= self.to {
+                    self.entries.push((steps[0].0.max(self.from), Entry::Counter(process, value)));
+                }
             }
         }
     }

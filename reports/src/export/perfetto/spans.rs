@@ -2,16 +2,17 @@
 
 use serde_json::json;
 use shaketable_sim::base::time::Instant;
+use shaketable_sim::trace::json::Writer;
 
-use super::{FAULTS, MOMENT, Of, Sheet};
+use super::{Entry, FAULTS, MOMENT, Of, Sheet, begin_slice};
 use crate::export::history::{fate, part};
-use crate::recording::{LaneAt, LaneKind, Stop};
+use crate::recording::{LaneAt, LaneKind, Operation, Stop};
 
 /// The role of a node, and when it began.
 #[derive(Default)]
-struct CurrentRole {
-    role: String,
-    epoch: String,
+struct CurrentRole<'r> {
+    role: &'r str,
+    epoch: &'r str,
     since: Option<u64>,
 }
 
@@ -36,15 +37,15 @@ impl Sheet<'_, '_> {
                 if recording.passes(event) {
                     continue;
                 }
-                let (mut role, mut epoch) = (current.role.clone(), current.epoch.clone());
+                let (mut role, mut epoch) = (current.role, current.epoch);
                 for (field, value) in self.view.changes(place) {
                     match field {
-                        "role" => role = value.to_owned(),
-                        "epoch" => epoch = value.to_owned(),
+                        "role" => role = value,
+                        "epoch" => epoch = value,
                         _ => {}
                     }
                 }
-                if (&role, &epoch) != (&current.role, &current.epoch) {
+                if (role, epoch) != (current.role, current.epoch) {
                     self.end_role(node, &mut current, Some(event.at));
                     (current.role, current.epoch) = (role, epoch);
                 }
@@ -55,13 +56,13 @@ impl Sheet<'_, '_> {
     }
 
     /// Ends the current role of a node.
-    fn end_role(&mut self, node: LaneAt, current: &mut CurrentRole, until: Option<Instant>) {
+    fn end_role(&mut self, node: LaneAt, current: &mut CurrentRole<'_>, until: Option<Instant>) {
         let Some(since) = current.since.take().filter(|_| !current.role.is_empty()) else { return };
-        let name = match current.epoch.as_str() {
-            "" => current.role.clone(),
+        let name = match current.epoch {
+            "" => current.role.to_owned(),
             epoch => format!("{}, {} {epoch}", current.role, self.view.recording.epoch_name()),
         };
-        let row = self.row(node, Of::Spans);
+        let row = self.add_row(node, Of::Spans);
         let args = json!({ "from_ns": since, "to_ns": until.map(Instant::as_nanos) });
         self.span(row, (since, self.end(until)), &name, "role", args);
     }
@@ -74,7 +75,7 @@ impl Sheet<'_, '_> {
                 Stop::Crash => (Of::Spans, "down"),
                 Stop::Pause => (Of::Pauses, "paused"),
             };
-            let (row, to) = (self.row(down.lane, of), self.end(down.to));
+            let (row, to) = (self.add_row(down.lane, of), self.end(down.to));
             let args = json!({ "from_ns": down.from.as_nanos(), "to_ns": down.to.map(Instant::as_nanos) });
             self.span(row, (down.from.as_nanos(), to), name, "stop", args);
         }
@@ -108,23 +109,28 @@ impl Sheet<'_, '_> {
 
     /// Adds the operations of clients.
     pub(super) fn operations(&mut self) {
-        let recording = self.view.recording;
-        for operation in &recording.operations {
-            let at = |place| recording.event(place).at.as_nanos();
-            let (from, to) = (at(operation.from), operation.to.map(at));
-            let row = self.row(operation.lane, Of::Spans);
-            let args = json!({
-                "operation": operation.id,
-                "asked": operation.asked,
-                "answer": operation.answer,
-                "outcome": fate(operation.fate),
-                "part": operation.part.map(part),
-                "order": operation.order,
-                "invoked_ns": from,
-                "ended_ns": to,
-            });
-            let span = (from, to.unwrap_or(self.to.max(from)));
-            self.span(row, span, &operation.asked, "operation", args);
+        for (index, operation) in self.view.recording.operations.iter().enumerate() {
+            self.add_row(operation.lane, Of::Spans);
+            self.entries.extend(self.drawn(operation).map(|(from, _)| (from, Entry::Operation(index))));
         }
+    }
+
+    fn times(&self, operation: &Operation) -> (u64, Option<u64>) {
+        let at = |place| self.view.recording.event(place).at.as_nanos();
+        (at(operation.from), operation.to.map(at))
+    }
+
+    fn drawn(&self, operation: &Operation) -> Option<(u64, u64)> {
+        let (from, to) = self.times(operation);
+        self.cut((from, to.unwrap_or(self.to.max(from))))
+    }
+
+    pub(super) fn write_operation<'w>(&self, operation: &Operation, out: &'w mut Writer) -> &'w mut Writer {
+        let (Some(span), (from, to)) = (self.drawn(operation), self.times(operation)) else { return out };
+        begin_slice(self.row(operation.lane, Of::Spans), span, &operation.asked, "operation", out);
+        out.raw("{\"operation\":").string(&operation.id).raw(",\"asked\":").string(&operation.asked);
+        out.raw(",\"answer\":").value(&operation.answer).raw(",\"outcome\":").string(fate(operation.fate));
+        out.raw(",\"part\":").value(&operation.part.map(part)).raw(",\"order\":").value(&operation.order);
+        out.raw(",\"invoked_ns\":").number(from).raw(",\"ended_ns\":").value(&to).raw("}}")
     }
 }

@@ -116,3 +116,10 @@ fn samples() -> Vec<(String, Recording, Vec<Place>)> {
     }
     samples
 }
+
+/// Returns the export for Perfetto.
+fn timeline(recording: &Recording, places: &[Place]) -> Value {
+    let mut text = String::new();
+    super::perfetto(recording, places, &mut |part| text += part);
+    serde_json::from_str(&text).unwrap()
+}

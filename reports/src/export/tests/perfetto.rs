@@ -106,7 +106,7 @@ fn is_named(name: &str, lines: &[Value]) {
 fn slices_nest_and_arrows_begin_and_end_in_the_slices_of_their_events_sampled() {
     let (mut arrows, mut all_arrows) = (0, 0);
     for (name, recording, places) in samples().into_iter().step_by(scaled(5, 1)) {
-        let trace = crate::export::perfetto(&recording, &places);
+        let trace = timeline(&recording, &places);
         let lines = trace["traceEvents"].as_array().unwrap();
         is_named(&name, lines);
         let flows = imported(&name, lines);
@@ -151,7 +151,7 @@ fn slices(lines: &[Value], process: &str, thread: &str) -> Vec<(String, u64, u64
 fn what_lasts_is_there_for_as_long_as_it_lasted() {
     let recording = everything();
     let places: Vec<Place> = recording.placed().map(|(place, _)| place).collect();
-    let trace = crate::export::perfetto(&recording, &places);
+    let trace = timeline(&recording, &places);
     let lines = trace["traceEvents"].as_array().unwrap();
     let row = |process: &str, thread: &str| slices(lines, process, thread);
     let slice = |name: &str, from: u64, to: u64| (name.to_owned(), from, to);
@@ -214,7 +214,7 @@ fn a_part_of_a_run_begins_with_what_was_then() {
         to: Some(recording.events[9].at),
         ..Filter::default()
     };
-    let trace = crate::export::perfetto(&recording, &recording.select(&part));
+    let trace = timeline(&recording, &recording.select(&part));
     let lines = trace["traceEvents"].as_array().unwrap();
     assert_eq!(slices(lines, "n2", "role"), [("follower, epoch 0".to_owned(), 2_000_001, 3_001_000)]);
     assert_eq!(slices(lines, "clients", "c1"), [("put k, \"1\"".to_owned(), 2_500_000, 3_001_000)]);
@@ -226,7 +226,7 @@ fn a_part_of_a_run_begins_with_what_was_then() {
 fn a_trace_for_perfetto() {
     let recording = everything();
     let places: Vec<Place> = recording.placed().map(|(place, _)| place).collect();
-    let trace = crate::export::perfetto(&recording, &places);
+    let trace = timeline(&recording, &places);
     let lines = trace["traceEvents"].as_array().unwrap().iter().map(|line| format!("{line}\n"));
     insta::assert_snapshot!(lines.collect::<String>());
 }

@@ -31,8 +31,8 @@ fn no_text_adds_a_line_or_a_control_character() {
             let odd = |letter: char| letter != '\n' && (letter.is_control() || "\u{2028}\u{ffff}".contains(letter));
             assert!(!written.contains(odd), "{written:?}");
         }
-        let timeline = showing(text, export::perfetto);
-        assert!(timeline["traceEvents"].as_array().unwrap().iter().any(|line| line["name"] == text));
+        let written = showing(text, timeline);
+        assert!(written["traceEvents"].as_array().unwrap().iter().any(|line| line["name"] == text));
     }
 }
 

@@ -1,6 +1,8 @@
 //! `shaketable trace`: shows a run event by event, completely or in part.
 
 mod filters;
+mod output;
+mod recorded;
 
 use std::io;
 use std::path::PathBuf;
@@ -9,19 +11,21 @@ use clap::{Args, ValueEnum};
 use shaketable_reports::export::{self, Limit};
 use shaketable_reports::recording::{Filter, Place, Recording, Stream};
 use shaketable_reports::traffic::{Selection, requests_json, requests_text};
-use shaketable_reports::{Exit, Length, Side, Style, causal_slice, describe_event, grouped, spacetime, visible};
+use shaketable_reports::{Exit, Length, Side, Style, causal_slice, grouped, spacetime};
 use shaketable_sim::base::time::Span;
+use shaketable_sim::plan::Outline;
+use shaketable_sim::trace::Scope;
+use shaketable_sim::trace::json::Writer;
 
 use crate::cli::number::{number, number_in};
 use crate::cli::{Look, Which};
-use crate::execution::run_once::Subject;
 use crate::input::selection::ComposeOptions;
-use crate::output::atomic_file::{AtomicFile, write_atomic};
-use crate::output::destination::is_stream;
-use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
+use crate::output::terminal::{NARROWEST, WIDEST, columns, stderr_style, stdout_style, tell};
 use crate::scenario::tables::Tables;
-use crate::trace::traced_run::{Keep, Source, TracedRun};
+use crate::trace::traced_run::{Source, TracedRun};
 use filters::{by_name_and_time, filter, ordered, selection};
+use output::Output;
+use recorded::{Part, record};
 
 #[derive(Args, Debug)]
 pub(crate) struct Trace {
@@ -146,6 +150,16 @@ impl Shape {
     pub(crate) fn is_picture(self) -> bool {
         matches!(self, Shape::Lanes | Shape::Mermaid | Shape::Dot)
     }
+
+    /// Returns the limit of the program that reads this format.
+    fn limit(self) -> Option<Limit> {
+        match self {
+            Shape::Mermaid => Some(Limit::Mermaid),
+            Shape::Shiviz => Some(Limit::Shiviz),
+            Shape::Dot => Some(Limit::Graphviz),
+            _ => None,
+        }
+    }
 }
 
 impl Wanted {
@@ -186,58 +200,52 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
         tell("error: `--requests` writes only text or JSON\n   = help: pass `--format text` or `--format json`\n");
         return Ok(Exit::Usage);
     }
+    Ok(show(args, look, tables).map_or_else(
+        |wrong| {
+            tell(&wrong);
+            Exit::Usage
+        },
+        |()| Exit::Pass,
+    ))
+}
+
+/// # Errors
+/// If the trace or a filter is wrong, or the output cannot be written. The message is for people.
+fn show(args: &Trace, look: &Look, tables: &Tables) -> Result<(), String> {
+    let warn = |warning: &str| {
+        if !look.quiet {
+            tell(warning);
+        }
+    };
     let color = stderr_style(look.color) == Style::Color;
-    let mut source = Source::open(&args.path, args.which.run(), Side::Own, tables, color);
-    if let Some(warning) = source.as_mut().ok().and_then(Source::rehearse).filter(|_| !look.quiet) {
-        tell(&warning);
+    let mut source = Source::open(&args.path, args.which.run(), Side::Own, tables, color)?;
+    if let (Source::Run(scenario, ..), Shape::Csv, true) = (&mut source, args.format, args.filter.is_everything()) {
+        scenario.plan.outline = (!scenario.protocol.hosted).then_some(Outline::WithOperations);
     }
+    let rehearsal = source.rehearse().inspect_err(|warning| warn(warning)).ok().flatten();
     let needs_later_events = args.filter.operation.is_some()
         || args.filter.cause.is_some()
         || args.requests
         || !args.filter.connections.is_empty();
-    if let (Ok(source), Shape::Text | Shape::Json, false) = (&source, args.format, needs_later_events) {
-        return match stream(source, args) {
-            Ok(()) => Ok(Exit::Pass),
-            Err(wrong) => {
-                tell(&wrong);
-                Ok(Exit::Usage)
-            }
-        };
+    if matches!(args.format, Shape::Text | Shape::Json) && !needs_later_events {
+        drop(rehearsal);
+        return stream(&source, args);
     }
-    let keep = if args.format == Shape::Page || args.requests { Keep::AsTraced } else { Keep::All };
-    let found = source
-        .and_then(|source| source.record(keep, tables))
-        .and_then(|run| Ok((filter(&run.recording, args)?, selection(&run.recording.traffic, args)?, run)));
-    let (filter, selection, run) = match found {
-        Ok(found) => found,
-        Err(wrong) => {
-            tell(&wrong);
-            return Ok(Exit::Usage);
-        }
-    };
+    let (run, part) = record(&source, rehearsal, args, tables)?;
+    let (filter, selection) = (filter(&run.recording, args)?, selection(&run.recording.traffic, args)?);
     // Files have no colours.
     let style = if args.out.is_some() { Style::Plain } else { stdout_style(look.color) };
-    let text = match (args.requests, args.format) {
-        (true, Shape::Json) => requests_json(&run.recording.traffic, &selection),
-        (true, _) => requests_text(&run.recording.traffic, &selection, style),
+    let mut out = Output::create(args.out.as_deref())?;
+    match (args.requests, args.format) {
+        (true, Shape::Json) => out.write(&requests_json(&run.recording.traffic, &selection)),
+        (true, _) => out.write(&requests_text(&run.recording.traffic, &selection, style)),
         (false, _) => {
-            let (places, warning) = within_limit(&run, select(&run, &filter, &selection, args), args);
-            if let Some(warning) = warning.filter(|_| !look.quiet) {
-                tell(&warning);
-            }
-            shown(&run, &places, args, style)
-        }
-    };
-    match &args.out {
-        None => print(&text)?,
-        Some(path) => {
-            if let Err(error) = write_atomic(path, &text) {
-                tell(&format!("error: cannot write {}: {error}\n", path.display()));
-                return Ok(Exit::Usage);
-            }
+            let (places, warning) = within_limit(&run, part, select(&run, &filter, &selection, args), args);
+            warning.as_deref().into_iter().for_each(warn);
+            write(&run, &places, args, style, &mut out);
         }
     }
-    Ok(Exit::Pass)
+    out.commit()
 }
 
 /// Returns the events to show.
@@ -258,66 +266,50 @@ fn select(run: &TracedRun, filter: &Filter, selection: &Selection, args: &Trace)
 /// # Errors
 /// If the trace or a filter is wrong, or the output cannot be written. The message is for people.
 fn stream(source: &Source<'_>, args: &Trace) -> Result<(), String> {
-    let unwritable = |error: io::Error| match &args.out {
-        Some(path) => format!("error: cannot write {}: {error}\n", path.display()),
-        None => format!("error: cannot write: {error}\n"),
-    };
     ordered(args)?;
-    // A runaway run restarts the command. That must happen before anything is printed.
-    if let Source::Run(scenario, side, seed) = source
-        && args.out.as_deref().is_none_or(is_stream)
-        && scenario.runtime.is_guarded()
-    {
-        Subject { scenario, side: *side }.run(*seed, None);
-    }
-    let mut file = args.out.as_deref().map(AtomicFile::create).transpose().map_err(unwritable)?;
-    let mut write = |text: &str| file.as_mut().map_or_else(|| print(text), |file| file.write(text));
-    let (mut stream, mut text, mut written) = (Stream::new(args.format == Shape::Text), String::new(), Ok(()));
+    let mut out = Output::create(args.out.as_deref())?;
+    let (mut stream, mut text) = (Stream::new(args.format == Shape::Text), Writer::default());
     let (mut names, mut selection, mut unknown) = (0, Filter::default(), None);
-    source.lines(&mut |json| {
-        let Some(event) = stream.text(json)?.filter(|_| written.is_ok()) else { return Ok(()) };
+    source.lines(Scope::Events, &mut |line| {
+        let Some(event) = stream.read(line)?.filter(|_| !out.has_failed()) else { return Ok(()) };
         let recording = event.recording;
         let known = recording.lanes.len() + recording.kinds.words().len() + recording.labels.words().len();
         if std::mem::replace(&mut names, known) != known {
             (selection, unknown) = by_name_and_time(recording, args);
         }
-        match args.format {
-            _ if recording.select(&selection).is_empty() => {}
-            Shape::Json => {
-                event.write_json(&mut text);
-                text.push('\n');
-            }
-            _ => text += &line(recording, event.place, event.cause, length(args)),
+        if selection.accepts(recording.event(event.place)) {
+            write_event(recording, event.place, event.cause, args, &mut text);
         }
         // A filter with an unknown name is an error without output, unless the name appears later.
-        if text.len() >= CHUNK && unknown.is_none() {
-            written = write(&text);
+        if text.position() >= CHUNK && unknown.is_none() {
+            out.write(text.as_str());
             text.clear();
         }
         Ok(())
     })?;
     let names = stream.finish().map_err(|error| format!("error: {}: {error}\n", args.path.display()))?;
     filter(&names, args)?;
-    written.and_then(|()| write(&text)).and_then(|()| file.map_or(Ok(()), AtomicFile::commit)).map_err(unwritable)
+    out.write(text.as_str());
+    out.commit()
 }
 
-fn length(args: &Trace) -> Length {
-    if args.full { Length::FULL } else { Length::BRIEF }
+/// Appends an event as text or as JSON. `cause` is the number of its cause.
+fn write_event(recording: &Recording, place: Place, cause: Option<u64>, args: &Trace, text: &mut Writer) {
+    if args.format == Shape::Json {
+        recording.write_line(recording.event(place), cause, text);
+        text.char('\n');
+    } else {
+        recording.write_listing(place, cause, if args.full { Length::FULL } else { Length::BRIEF }, text);
+    }
 }
 
 /// Cuts a whole run to what the reader of the format can take. Events that filters have chosen all
 /// stay. Returns a warning in both cases if they are too many.
-fn within_limit(run: &TracedRun, places: Vec<Place>, args: &Trace) -> (Vec<Place>, Option<String>) {
+fn within_limit(run: &TracedRun, part: Part, places: Vec<Place>, args: &Trace) -> (Vec<Place>, Option<String>) {
     let recording = &run.recording;
-    let limit = match args.format {
-        Shape::Mermaid => Limit::Mermaid,
-        Shape::Shiviz => Limit::Shiviz,
-        Shape::Dot => Limit::Graphviz,
-        _ => return (places, None),
-    };
-    if limit.allows(recording, &places) {
+    let Some(limit) = args.format.limit().filter(|limit| !limit.allows(recording, &places)) else {
         return (places, None);
-    }
+    };
     let (reason, all) = (limit.reason(), grouped(places.len() as u64));
     let help = "   = help: select events with `--from`, `--to`, `--node` or `--cause`";
     if !args.filter.is_everything() {
@@ -325,41 +317,30 @@ fn within_limit(run: &TracedRun, places: Vec<Place>, args: &Trace) -> (Vec<Place
     }
     let places = limit.fit(recording, &places);
     let (count, last) = (grouped(places.len() as u64), places.last().map(|place| recording.event(*place).at));
+    let all = if part == Part::Beginning { format!("at least {all}") } else { all };
     let kept = format!("wrote {count} of {all} events, up to {}", last.unwrap_or_default());
     (places, Some(format!("warning: {reason}: {kept}\n{help}; `--from 0s` writes all events\n")))
 }
 
-fn shown(run: &TracedRun, places: &[Place], args: &Trace, style: Style) -> String {
+fn write(run: &TracedRun, places: &[Place], args: &Trace, style: Style, out: &mut Output<'_>) {
     let recording = &run.recording;
-    let cause = |place: Place| recording.event(place).cause.map(|cause| recording.event(cause).number);
     match args.format {
-        Shape::Page => run.page(),
+        Shape::Page => out.write(&run.page()),
         Shape::Lanes if args.filter.is_everything() && recording.violation().is_some() => {
-            causal_slice(recording, columns(args.width), style)
+            out.write(&causal_slice(recording, columns(args.width), style));
         }
-        Shape::Lanes => spacetime(recording, places, columns(args.width), style),
-        Shape::Json => places.iter().map(|place| format!("{}\n", recording.line(recording.event(*place)))).collect(),
-        Shape::Perfetto => format!("{}\n", export::perfetto(recording, places)),
-        Shape::Shiviz => export::shiviz(recording, places),
-        Shape::Mermaid => export::mermaid(recording, places),
-        Shape::Dot => export::dot(recording, places),
-        Shape::Csv => export::csv(recording, places),
-        Shape::Text => places.iter().map(|place| line(recording, *place, cause(*place), length(args))).collect(),
+        Shape::Lanes => out.write(&spacetime(recording, places, columns(args.width), style)),
+        Shape::Perfetto => export::perfetto(recording, places, &mut |part| out.write(part)),
+        Shape::Shiviz => out.write(&export::shiviz(recording, places)),
+        Shape::Mermaid => out.write(&export::mermaid(recording, places)),
+        Shape::Dot => out.write(&export::dot(recording, places)),
+        Shape::Csv => out.write(&export::csv(recording, places)),
+        Shape::Text | Shape::Json => {
+            let mut text = Writer::default();
+            for &place in places {
+                write_event(recording, place, recording.cause_number(recording.event(place)), args, &mut text);
+            }
+            out.write(text.as_str());
+        }
     }
-}
-
-/// Describes an event: its time and number, what happened, and the effects.
-fn line(recording: &Recording, place: Place, cause: Option<u64>, length: Length) -> String {
-    let event = recording.event(place);
-    let mut words = describe_event(&recording.line(event), length).into_iter().map(|word| visible(&word));
-    let happened = words.next().unwrap_or_default();
-    let cause = cause.map(|cause| format!("  (caused by #{cause})")).unwrap_or_default();
-    let mut text = format!("{:>14}  #{:<7} {happened}{cause}\n", event.at.to_string(), event.number);
-    let changes = recording.changes_of(place);
-    if !changes.is_empty() {
-        let told: Vec<String> = changes.iter().map(|change| visible(&recording.told(change))).collect();
-        text += &format!("{:>26}{}: {}\n", "", recording.lane(event.lane).name, told.join(", "));
-    }
-    words.for_each(|word| text += &format!("{:>26}{word}\n", ""));
-    text
 }

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
-use shaketable_sim::trace::{Sink, TextSink, json};
+use shaketable_sim::trace::{Line, LineSink, Sink, json};
 
 use super::evidence;
 use super::host_limits;
@@ -161,7 +161,7 @@ impl Runner<'_> {
     }
 
     /// Executes a run from the start on the calling thread, and passes on its trace as it grows.
-    pub(super) fn stream(subject: Subject<'_>, seed: Seed, trace: TextSink<'_>) -> Run<AnyService> {
+    pub(super) fn stream(subject: Subject<'_>, seed: Seed, trace: LineSink<'_>) -> Run<AnyService> {
         let drawn = subject.scenario.drawn(seed);
         let subject = Subject { scenario: &drawn, ..subject };
         let mut outcome = subject.execute_drawn(seed, Some(trace));
@@ -262,7 +262,8 @@ fn observe(subject: Subject<'_>, seed: Seed, outputs: Outputs) -> Executed {
     let result = RefCell::new(None);
     let execute = |mut observer: Option<Sink<'_>>| {
         let mut trace = outputs.trace.then(String::new);
-        let mut pass_on = |line: &str| {
+        let mut pass_on = |line: &Line| {
+            let line = &line.to_json();
             // Half of the limit leaves room for other failures.
             let fits = |text: &String| text.len() + line.len() < MAX_TRACE_BYTES / 2;
             trace = trace.take().filter(fits).map(|text| text + line + "\n");

@@ -25,7 +25,7 @@ impl Runtime for Counting {
         protocol: &ProtocolType,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
-        trace: Option<TextSink<'_>>,
+        trace: Option<LineSink<'_>>,
     ) -> Run<AnyService> {
         self.executions.fetch_add(1, Ordering::Relaxed);
         protocol.execute(setting, watch, trace)

@@ -22,7 +22,7 @@ use shaketable_sim::protocol::{AnyService, ProtocolType, Setting};
 use shaketable_sim::result::properties::PropertyState;
 use shaketable_sim::result::remark::Remark;
 use shaketable_sim::result::{Checkpoint, Run};
-use shaketable_sim::trace::TextSink;
+use shaketable_sim::trace::LineSink;
 use shaketable_sim::world::Watch;
 use shaketable_verdicts::suite::Test;
 
@@ -149,7 +149,7 @@ impl Runtime for Supervised {
         protocol: &ProtocolType,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
-        trace: Option<TextSink<'_>>,
+        trace: Option<LineSink<'_>>,
     ) -> Run<AnyService> {
         #[cfg(unix)]
         super::explain::host_causes::note_start();

@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 
 use shaketable_sim::node::hosted::NodeNames;
-use shaketable_sim::trace::{TextSink, json};
+use shaketable_sim::trace::{Line, LineSink, json};
 
 use crate::programs::explain::trace_names;
 use crate::programs::machine::{observer, payloads};
@@ -26,20 +26,21 @@ struct Pending {
 pub(super) fn relay<T>(
     names: NodeNames,
     redaction: &Redaction,
-    sink: TextSink<'_>,
-    run: impl FnOnce(TextSink<'_>) -> T,
+    sink: LineSink<'_>,
+    run: impl FnOnce(LineSink<'_>) -> T,
 ) -> T {
     let mut pass_on = |batch: &mut Vec<Pending>| {
         shaketable_guest::unrestricted(&mut || {
             for Pending { line, packets, seen } in batch.drain(..) {
                 observer::present(seen);
-                sink(&shown(&line, packets, names, redaction));
+                sink(&Line::parse(&shown(&line, packets, names, redaction)).expect("an event is an object"));
             }
         });
     };
     let (mut batch, mut bytes) = (Vec::new(), 0);
     let result = payloads::capture(|| {
         run(&mut |line| {
+            let line = &line.to_json();
             batch.push(Pending { line: line.to_owned(), packets: payloads::take(), seen: observer::end_event() });
             bytes += line.len();
             if observer::stops_at(line) || bytes >= BATCH_BYTES {

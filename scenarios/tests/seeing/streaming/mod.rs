@@ -71,3 +71,44 @@ fn lanes_have_the_declared_node_kinds() {
     let diagram = stdout(&["trace", scenario, "--seed", "1", "--as", "lanes", "--width", "300"]);
     assert!(diagram.contains("n1: server") && diagram.contains("n4: agent"), "{diagram}");
 }
+
+#[test]
+fn the_outline_of_a_run_has_the_summary_of_its_recording() {
+    let page = folder("outline").join("run.html");
+    for (name, expected) in [
+        ("raft/membership-joint", "the members are"),
+        ("ring/membership-crashes", "keys-moved"),
+        ("raft/pauses", "until"),
+    ] {
+        let scenario = format!("scenarios/{name}.toml");
+        let summary = |more: &[&str]| {
+            let output = shaketable(&[&["replay", &scenario, "--seed", "1", "--format", "json"], more].concat());
+            output.stdout.parse::<Value>().expect("JSON")["summary"].to_string()
+        };
+        let outlined = summary(&[]);
+        assert!(outlined.contains(expected), "{name}: {outlined}");
+        assert_eq!(outlined, summary(&["--page", page.to_str().expect("UTF-8")]), "{name}");
+    }
+}
+
+#[test]
+fn a_replay_of_any_length_has_its_timeline() {
+    let text = "protocol = \"raft\"\nnodes = 5\nduration = \"160s\"\n[[fault]]\ncrash = { node = \"n2\", at = \"1s\", for = \"1s\" }\n";
+    let report = stdout(&["replay", &file(&folder("long-timeline"), "long.toml", text), "--seed", "1"]);
+    assert!(report.contains("crash n2") && report.contains("becomes leader"), "{report}");
+}
+
+#[test]
+fn a_view_that_records_a_part_of_a_run_shows_what_its_whole_trace_would() {
+    let folder = folder("parts");
+    let scenario = file(&folder, "long.toml", &FAULTY.replace("\"3s\"", "\"15s\""));
+    let trace = file(&folder, "long.ndjson", &stdout(&["replay", &scenario, "--seed", "1", "--trace", "-"]));
+    for shape in ["csv", "dot", "shiviz"] {
+        let part = shaketable(&["trace", &scenario, "--seed", "1", "--as", shape]);
+        assert!(
+            part.stdout.lines().count() > 100 && part.stdout == stdout(&["trace", &trace, "--as", shape]),
+            "{shape}"
+        );
+        assert_eq!(part.stderr.contains("of at least "), shape != "csv", "{}", part.stderr);
+    }
+}

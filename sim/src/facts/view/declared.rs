@@ -20,7 +20,12 @@ impl View<'_> {
             1..=u64::MAX
         };
         *seen = Some((revision, now.role, now.epoch));
-        self.log(name, first..=last, now.commit, |index| log.cell(index));
+        // Most events change no entry, and the text of even one would be much of their cost.
+        if changed.is_empty() && last == known {
+            self.set_bounds(name, &(first..=last), now.commit);
+        } else {
+            self.log(name, first..=last, now.commit, |index| log.cell(index));
+        }
         // Any entry that was not committed may have changed, not only those at the end.
         let edited = open.max(*changed.start())..=(*changed.end()).min(known).min(last);
         edited.chain(open.max(known + 1)..=last).for_each(|index| self.entry(name, index, log.cell(index)));

@@ -7,6 +7,7 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::fmt::Display;
 use std::hash::Hash;
 use std::ops::RangeInclusive;
@@ -74,6 +75,9 @@ impl Cell {
 
 /// The digest keeps values apart that differ only in the omitted part.
 fn shortened(text: String) -> String {
+    if text.len() <= MAX_VALUE {
+        return text;
+    }
     match text.char_indices().nth(MAX_VALUE) {
         Some((end, _)) => format!("{}… {:04x}", &text[..end], digest_of(&text) as u16),
         None => text,
@@ -189,7 +193,7 @@ impl View<'_> {
     pub(crate) fn set_bounds(&mut self, name: &str, indexes: &RangeInclusive<u64>, commit: u64) {
         let (name, first, last) = (self.qualified(name), *indexes.start(), *indexes.end());
         if self.node.set_bounds(&name, first, last, commit) {
-            self.updates.push(Update::Bounds(name, first, last, commit));
+            self.updates.push(Update::Bounds(name.into_owned(), first, last, commit));
         }
     }
 
@@ -202,7 +206,7 @@ impl View<'_> {
     pub fn entry(&mut self, log: &str, index: u64, cell: Option<Cell>) {
         let log = self.qualified(log);
         if self.node.set_entry(&log, index, cell.as_ref()) {
-            self.updates.push(Update::Entry(log, index, cell));
+            self.updates.push(Update::Entry(log.into_owned(), index, cell));
         }
     }
 
@@ -222,15 +226,14 @@ impl View<'_> {
         let table = self.qualified(table);
         if self.node.set_key(&table, &key, cell.as_ref()) {
             self.rings.touch(&key);
-            self.updates.push(Update::Key(table, key, cell));
+            self.updates.push(Update::Key(table.into_owned(), key, cell));
         }
     }
 
     /// Shows the vote of a node without a declared log. A group shows none.
     pub fn vote(&mut self, epoch: u64, candidate: Option<NodeId>) {
-        let cell = candidate.map(|candidate| Cell::new(epoch, "").version(candidate));
-        if self.prefix.is_empty() && self.node.set_vote(cell.as_ref()) {
-            self.updates.push(Update::Vote(cell));
+        if self.prefix.is_empty() && self.node.set_vote(candidate.map(|candidate| (epoch, candidate))) {
+            self.updates.push(Update::Vote(candidate.map(|candidate| Cell::new(epoch, "").version(candidate))));
         }
     }
 
@@ -271,7 +274,7 @@ impl View<'_> {
         self.prefix.truncate(outer);
     }
 
-    fn qualified(&self, name: &str) -> String {
-        [&self.prefix, name].concat()
+    fn qualified<'n>(&self, name: &'n str) -> Cow<'n, str> {
+        if self.prefix.is_empty() { name.into() } else { [&self.prefix, name].concat().into() }
     }
 }

@@ -28,10 +28,10 @@ pub(crate) struct DataRecorder {
 /// The digests of a node's cells.
 #[derive(Clone, Default)]
 pub(super) struct NodeData {
-    logs: Map<String, Log>,
+    logs: BTreeMap<String, Log>,
     tables: Map<String, Table>,
     ring: Option<usize>,
-    vote: Option<u64>,
+    vote: Option<(u64, NodeId)>,
     promise: Option<u64>,
     /// The length of each list of changes after the previous event.
     lists: Vec<usize>,
@@ -155,28 +155,39 @@ impl NodeData {
         !self.is_running
     }
 
-    pub(super) fn indexes(&self, log: &String) -> RangeInclusive<u64> {
+    pub(super) fn indexes(&self, log: &str) -> RangeInclusive<u64> {
         let (first, last, _) = self.logs.get(log).and_then(|log| log.bounds).unwrap_or((1, 0, 0));
         first..=last
     }
 
-    pub(super) fn commit(&self, log: &String) -> u64 {
+    pub(super) fn commit(&self, log: &str) -> u64 {
         self.logs.get(log).and_then(|log| log.bounds).map_or(0, |(.., commit)| commit)
     }
 
     pub(super) fn last_look(&mut self, log: &str) -> &mut Option<Look> {
-        &mut self.logs.get_or_default(log.to_owned()).last_look
+        &mut self.log(log).last_look
+    }
+
+    fn log(&mut self, name: &str) -> &mut Log {
+        if !self.logs.contains_key(name) {
+            self.logs.insert(name.to_owned(), Log::default());
+        }
+        self.logs.get_mut(name).expect("the log has been added")
     }
 
     /// Like the other setters, returns whether the value has changed.
     pub(super) fn set_bounds(&mut self, log: &str, first: u64, last: u64, commit: u64) -> bool {
-        let log = self.logs.get_or_default(log.to_owned());
+        let log = self.log(log);
+        if log.bounds == Some((first, last, commit)) {
+            return false;
+        }
         while log.entries.first_entry().filter(|entry| *entry.key() < first).map(|entry| entry.remove()).is_some() {}
         while log.entries.last_entry().filter(|entry| *entry.key() > last).map(|entry| entry.remove()).is_some() {}
-        log.bounds.replace((first, last, commit)) != log.bounds
+        log.bounds = Some((first, last, commit));
+        true
     }
 
-    pub(super) fn set_entry(&mut self, log: &String, index: u64, cell: Option<&Cell>) -> bool {
+    pub(super) fn set_entry(&mut self, log: &str, index: u64, cell: Option<&Cell>) -> bool {
         let contains = self.indexes(log).contains(&index);
         let Some(log) = self.logs.get_mut(log).filter(|_| contains) else { return false };
         match cell.map(digest_of) {
@@ -198,8 +209,8 @@ impl NodeData {
         old.or(table.expired.remove(key)) != new
     }
 
-    pub(super) fn set_vote(&mut self, cell: Option<&Cell>) -> bool {
-        mem::replace(&mut self.vote, cell.map(digest_of)) != self.vote
+    pub(super) fn set_vote(&mut self, vote: Option<(u64, NodeId)>) -> bool {
+        mem::replace(&mut self.vote, vote) != vote
     }
 
     pub(super) fn set_promise(&mut self, cell: Option<&Cell>) -> bool {

@@ -84,7 +84,7 @@ fn an_event_reads_only_the_changed_entries_of_a_declared_log() {
     let recorder = &mut DataRecorder::default();
     show(recorder, 0);
     record(recorder, 1, (0, 0), |_| ());
-    assert_eq!(show(recorder, 0), (vec![], 1));
+    assert_eq!(show(recorder, 0), (vec![], 0));
     assert_eq!(show(recorder, 1), (vec![entry(7, 1)], 2));
     recorder.crashed(NODE);
     assert_eq!(show(recorder, 0).0, [entry(7, 0)]);

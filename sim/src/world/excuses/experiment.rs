@@ -21,7 +21,7 @@ use crate::spec::Spec;
 use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
 use crate::base::rng::Delay;
 use crate::base::time::Ppm;
-use crate::trace::{Sink, TextSink, json};
+use crate::trace::{LineSink, Sink, json};
 use crate::world::liveness::MILD_LOSS;
 use crate::world::{Blueprint, Core, isolation};
 
@@ -150,13 +150,13 @@ impl<S: Spec> Blueprint<'_, S> {
     /// See [`run`](crate::world::run).
     pub(crate) fn run(&self, trace: Option<Sink<'_>>) -> Run<S> {
         match trace {
-            Some(sink) => self.run_with_text(Some(&mut |line| sink(json::parse(line)))),
-            None => self.run_with_text(None),
+            Some(sink) => self.run_with_lines(Some(&mut |line| sink(json::parse(&line.to_json())))),
+            None => self.run_with_lines(None),
         }
     }
 
     #[inline(never)]
-    pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Run<S> {
+    pub(crate) fn run_with_lines(&self, mut trace: Option<LineSink<'_>>) -> Run<S> {
         // A trace must show the run that is reported, which is known only after the experiment.
         let late_trace = trace.take_if(|_| self.build().may_be_excused());
         let (mut result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
@@ -173,7 +173,7 @@ impl<S: Spec> Blueprint<'_, S> {
         self.test_excuse(attempt, plan).0.into_run()
     }
 
-    fn attempt(&self, plan: &Plan, trace: Option<TextSink<'_>>) -> Attempt<S> {
+    fn attempt(&self, plan: &Plan, trace: Option<LineSink<'_>>) -> Attempt<S> {
         let mut attempt = isolation::isolate(self.hooks, self.seed, trace, |mut trace| {
             Blueprint { plan, ..*self }.build().attempt(&mut |core| core.run(trace.take()))
         });
@@ -217,8 +217,9 @@ impl<S: Spec> Blueprint<'_, S> {
         let (waits, dropped_commands) =
             (first.run.diagnosis.waits.take(), take(&mut first.run.diagnosis.dropped_commands));
         let (figures, unchecked_from) = (first.run.diagnosis.figures.take(), first.run.diagnosis.unchecked_from);
+        let (outline, rest) = (first.run.diagnosis.outline.take(), Diagnosis::default());
         (first.panic, first.run.diagnosis) =
-            (None, Diagnosis { repetitions, waits, figures, dropped_commands, unchecked_from, ..Diagnosis::default() });
+            (None, Diagnosis { repetitions, waits, figures, dropped_commands, unchecked_from, outline, ..rest });
         (first, None)
     }
 }

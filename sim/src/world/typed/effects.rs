@@ -207,7 +207,7 @@ impl<N: Node> Process<N> {
             core.interruption(node, !held)
         };
         if let (Some(recorder), None) = (&mut core.recorder, &interruption) {
-            recorder.next_effect(node, held, &|| (source::fingerprint::<N>(effect), source::name::<N>(effect)));
+            recorder.next_effect(node, held, &|name| source::identify::<N>(effect, name));
         }
         if interruption.is_some() || held || core.recorder.is_none() {
             return interruption;

@@ -9,8 +9,9 @@ use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::facts::view::DataRecorder;
 use crate::node::{Ctx, Effect, Node};
+use crate::trace::Restarted;
 use crate::world::Core;
-use crate::world::inspection::{BugSwitch, Inspector, Restarted};
+use crate::world::inspection::{BugSwitch, Inspector};
 
 /// A node may finish its recovery in timers without a delay. It gets at most this many.
 pub(super) const MAX_TIMERS: usize = 1_000;
@@ -63,7 +64,7 @@ impl<N: Node> Inspector for Typed<'_, N> {
                 state.on_timer(timer, &mut Ctx::new(node, nodes, now, &mut rng, &mut effects).with_clock(clock));
                 data.extend(recorder.shown(node, &|view| state.show(view)));
             }
-            Restarted { node, data, is_whole: true }
+            Restarted { node: node.to_string(), data, is_whole: true }
         };
         panic::catch_unwind(AssertUnwindSafe(start)).ok()
     }

@@ -102,7 +102,7 @@ impl<'a, N: Node> Typed<'a, N> {
         let Some(state) = self.processes[node.index()].state.as_deref() else { return };
         let observation = state.observe();
         let changed = core.machines[node.index()].observation != observation;
-        if core.recorder.is_some() {
+        if core.recorder.is_some() || core.outliner.is_some() {
             core.trace_state(node, changed, state);
         }
         if changed {

@@ -176,7 +176,7 @@ fn the_page_on_traces_names_every_field_and_kind_of_event() {
         let scenario =
             load(Path::new("some.toml"), &text, &Tables::shipped()).unwrap_or_else(|error| panic!("{error}"));
         trace(Subject { scenario: &scenario, side: Side::Own }, Seed(0), &mut |line| {
-            let line: Value = serde_json::from_str(line).unwrap();
+            let line: Value = serde_json::from_str(&line.to_json()).unwrap();
             let lists = ["effects", "data"].iter().filter_map(|list| line[list].as_array()).flatten();
             let objects =
                 [&line, &line["now"], &line["history"], &line["verdict"]["violation"]].into_iter().chain(lists);
