@@ -9,7 +9,7 @@ binary:
 	@$(MAKE) --no-print-directory binary
 
 ##@ Benchmarks
-.PHONY: micro peers growth speed snapshots build-times detection clean-hunts defects planted
+.PHONY: micro peers growth speed views snapshots build-times detection clean-hunts defects planted
 .PHONY: slow-tests rates negatives rebuilds explanations protocol-fixes
 
 micro: ## Run the microbenchmarks and their references, and print the ratios.
@@ -24,6 +24,9 @@ growth: binary ## Measure CPU time and memory at 1, 10 and 100 times the duratio
 
 speed: binary ## Compare the CPU time of five real systems with another binary and with native runs. Example: BASELINE=/usr/bin/shaketable ONLY=etcd
 	.ci/bench/speed.py $(BASELINE) --only '$(ONLY)'
+
+views: binary ## Measure each view of a long run as a multiple of its simulation. Example: BASELINE=/usr/bin/shaketable ONLY=^raft
+	.ci/bench/views.py $(BASELINE) --only '$(ONLY)'
 
 snapshots: binary ## Compare the digests and CPU time of the examples with and without snapshots.
 	.ci/bench/snapshots.py 50
