@@ -168,10 +168,13 @@ fn a_failure_that_needs_no_fault_does_not_prevent_the_pass() {
 }
 
 #[test]
-fn a_hunt_says_why_it_has_no_pass() {
-    let project = script("no-pass", "sleep 1; echo data >/data/file; exit 1", "");
-    let text = project.expect(&["hunt", "s.toml", "--runs=2"], 1);
-    assert_has(&text, &["no pattern or crash site was tried, because the run without faults does not pass"]);
+fn a_run_without_faults_that_ends_in_a_failure_still_lists_its_sites() {
+    let node =
+        "[ -e /data/file -a ! -s /data/file ] && echo empty; sleep 0.3; echo data >/data/file; sleep 1.5; exit 1";
+    let keys = format!("log.never.deep = 'empty'\n{}", ONLY_SITES.replace(", 'crash'", ""));
+    let hunted = hunt(&script("no-pass", node, &keys), &["--runs=12"], 1);
+    assert_eq!(sites(&hunted, "failed"), ["create file"], "{hunted}");
+    assert!(sites(&hunted, "undecided").contains(&"write file"), "{hunted}");
 }
 
 #[test]

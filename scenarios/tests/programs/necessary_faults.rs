@@ -73,12 +73,14 @@ fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
 }
 
 #[test]
-fn a_finding_among_unrelated_faults_is_announced_once_and_without_them() {
+fn a_finding_among_unrelated_faults_is_announced_at_once_and_then_without_them() {
     let project = project("needed-announcement", ONE_PAUSE);
     let screen = one_screen(&project.0, "hunt s.toml --strategy=file --from=0 --runs=9 --fail-fast", 1);
-    assert_has(&screen, &["FAILED", "fault pause app at 1s for 3s"]);
-    assert!(!screen.contains("kill") && !screen.contains("UPDATE"), "{screen}");
-    let case = screen.split("shaketable replay ").nth(1).and_then(|rest| rest.lines().next()).expect("a case");
+    let (first, update) = screen.split_once("UPDATE").unwrap_or_else(|| panic!("{screen}"));
+    assert_has(first, &["FAILED", "kill other"]);
+    assert_has(update, &["fault pause app at 1s for 3s"]);
+    assert!(!update.contains("kill") && !update.contains("UPDATE"), "{screen}");
+    let case = update.split("shaketable replay ").nth(1).and_then(|rest| rest.lines().next()).expect("a case");
     assert_eq!(project.json(&format!("replay {case}"), 1)["faults"], json!([PAUSE]));
     let resumed = project.json("hunt s.toml --strategy=file --from=0 --runs=40", 1);
     assert_eq!(resumed["found"][0]["faults"]["removed"], 8, "{resumed}");
@@ -97,7 +99,7 @@ fn a_case_that_loses_a_target_after_its_announcement_is_updated() {
 
 #[test]
 fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
-    // With one class of fault, the announcement does not wait for a removal.
+    // With one class of fault, the removal does not get ahead of its share.
     let project = project("needed-budget", &ONE_PAUSE.replace("kill =", "pause ="));
     let hunt = "hunt s.toml --strategy=file --from=0 --runs=1";
     let result = project.json(hunt, 1);

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::exit_codes::NOTHING_FOUND;
 use super::patterns::System;
-use super::project::{Project, assert_has};
+use super::project::{Project, assert_has, case_of};
 use crate::common::{file, folder};
 
 /// A restart and a pause trigger independent defects with one symptom.
@@ -155,6 +155,88 @@ fn a_few_runs_try_every_short_fault_with_checks_between_them() {
         assert!(first.iter().all(|pattern| pattern["cost"] != 0), "{first:?}");
         assert!(first.iter().filter(|pattern| pattern["result"] == "tolerated").count() >= 14, "{first:?}");
     }
+}
+
+/// Returns a store whose clients have the default pace. `prologue` precedes each of its starts.
+fn busy_store(name: &str, prologue: &str, more: &str) -> Project {
+    let project = Project::new("store", &format!("short-runs-{name}"));
+    file(&project.0, "server.sh", &format!("{prologue}\nexec ./store serve n1 /data"));
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'
+swarm = { faults = ['kill', 'pause'], without = ['crash-sites', 'triggers', 'outages'] }
+program = { command = 'sh server.sh', ports = { store = 7000 } }
+[clients]\ncommand = './store client'\nworkload = 'register'\n";
+    file(&project.0, "s.toml", &format!("{scenario}{more}"));
+    project
+}
+
+const HANGS: &str = "[ -e /data/started ] && exec sleep infinity";
+
+fn case_text(project: &Project, found: &Value) -> String {
+    std::fs::read_to_string(project.0.join(case_of(found))).expect("a case")
+}
+
+#[test]
+fn a_stall_of_a_short_run_is_saved_with_the_full_bound() {
+    let project = busy_store("stall", HANGS, "");
+    let hunted = project.json("hunt s.toml --from=0 --runs=4 --fail-fast", 1);
+    let found = &hunted["found"][0];
+    assert_has(&case_text(&project, found), &["extend-to = \"180s\"", "count = 1"]);
+    let replayed = project.expect(&["replay", case_of(found)], 1);
+    assert_has(&replayed, &["liveness/service", "recovery bound of 180s", "exactly as recorded"]);
+    assert_has(&project.expect(&["run", case_of(found)], 0), &["liveness/service"]);
+}
+
+#[test]
+fn a_slow_recovery_is_suspected_and_then_cleared() {
+    let project = busy_store("slow", "[ -e /data/started ] && sleep 20", "");
+    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=1"], 3);
+    assert_has(&text, &["within the recovery bound of 8s", "suspected a stall in a short run with the pattern"]);
+    let text = project.expect(&["hunt", "s.toml", "--runs=2"], 3);
+    assert!(!text.contains("a stall in"), "{text}");
+}
+
+#[test]
+fn short_runs_keep_what_the_file_states() {
+    let project = busy_store("stated", HANGS, "count = 3\n[heal]\nat = '5s'\nwithin = '20s'");
+    let hunted = project.json("hunt s.toml --from=0 --runs=1", 1);
+    assert_has(&case_text(&project, &hunted["found"][0]), &["count = 3", "at = \"5s\"", "extend-to = \"20s\""]);
+    let project = busy_store("paced", HANGS, "pause = '90ms'");
+    let hunted = project.json("hunt s.toml --from=0 --runs=2 --fail-fast", 1);
+    assert_has(&case_text(&project, &hunted["found"][0]), &["count = 4", "pause = \"90ms\""]);
+}
+
+#[test]
+fn a_stalled_run_without_faults_shows_its_logs_and_the_search_continues() {
+    let project = busy_store("calm", "echo waiting for a quorum; exec sleep infinity", "");
+    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=4"], 1);
+    assert_has(&text, &["has spent its budget of 8s", "the log of n1 ends with: waiting for a quorum"]);
+    assert_has(&text, &["a run without faults fails with liveness/service", "recovery bound of 180s", "in 4 runs"]);
+}
+
+#[test]
+fn short_runs_find_the_same_with_any_jobs_and_interruptions() {
+    let prologue = "[ -e /data/again ] && exec sleep infinity\n[ -e /data/started ] && : >/data/again";
+    let project = busy_store("jobs", prologue, "");
+    let hunt = |out: &str, jobs: u64, runs: u64| {
+        let mut hunted = project.json(&format!("hunt s.toml --from=0 --out={out} -j{jobs} --runs={runs}"), 1);
+        let found = &hunted["found"][0];
+        (found["signature"].clone(), found["first"].clone(), found["runs"].clone(), hunted["scenarios"].take())
+    };
+    hunt("parts", 3, 7);
+    assert_eq!(hunt("parts", 3, 14), hunt("whole", 1, 14));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn full_runs_with_their_own_patterns_follow_the_short_ones() {
+    let project = busy_store("ladder", "", "");
+    super::rebuilds::edit(&project, "s.toml", "'10s'", "'5s'");
+    let patterns = |runs: u64, code| {
+        project.json(&format!("hunt s.toml --from=0 --runs={runs}"), code)["scenarios"][0]["patterns"].take()
+    };
+    assert!(patterns(12, 3).as_array().is_none_or(Vec::is_empty));
+    let full = patterns(80, NOTHING_FOUND);
+    assert!(full.as_array().is_some_and(|all| all.iter().any(|one| one["result"] == "tolerated")), "{full}");
 }
 
 /// A full tmpfs gives the same results, with as many blocks as it has free.

@@ -60,6 +60,25 @@ impl<'a> Announcer<'a> {
         }
     }
 
+    /// Corrects a finding that has just been printed.
+    pub(super) fn on_reduction(&mut self, old: &Find, new: &Find) {
+        let Some(headline) = change(old, new) else { return };
+        let Announcer { output, folder, strategy, .. } = *self;
+        if output.details || output.format == Format::Json {
+            tell(&format!("{headline}\n"));
+            return self.on_finding(new);
+        }
+        let text = self.synopsis(new).update_text(
+            &headline,
+            &prey(new, folder, strategy, None),
+            stdout_style(output.look.color),
+        );
+        if print(&text).is_ok() {
+            self.printed.retain(|known| !is_same_case(known, old) && !is_same_case(known, new));
+            self.printed.push(new.clone());
+        }
+    }
+
     pub(super) fn on_run(&mut self, state: &State) {
         let events = state.lanes.iter().map(|lane| lane.coverage.events).sum();
         self.events = events;
@@ -120,16 +139,10 @@ impl<'a> Announcer<'a> {
                 text += &self.synopsis(find).text(finding, style);
                 continue;
             };
-            let faults = |find: &Find| find.kept.faults.as_ref().map(|faults| faults.remaining.clone());
-            let change = match (is_same_case(&old, find), faults(&old) == faults(find)) {
-                (true, true) => {
-                    pages.extend(finding.page.as_deref());
-                    continue;
-                }
-                (true, false) => "now has fewer faults or targets",
-                (false, _) => "was replaced by a simpler case",
-            };
-            text += &self.synopsis(find).update_text(&format!("{} {change}", case_name(&old)), finding, style);
+            match change(&old, find) {
+                Some(headline) => text += &self.synopsis(find).update_text(&headline, finding, style),
+                None => pages.extend(finding.page.as_deref()),
+            }
         }
         for old in &self.printed {
             text += &format!("\nUPDATE  {} no longer counts as a separate failure\n", case_name(old));
@@ -144,6 +157,17 @@ impl<'a> Announcer<'a> {
         let index = same.or_else(|| self.printed.iter().position(is_replaced))?;
         Some(self.printed.remove(index))
     }
+}
+
+/// Says how a finding has changed since it was printed, if it has.
+fn change(old: &Find, new: &Find) -> Option<String> {
+    let faults = |find: &Find| find.kept.faults.as_ref().map(|faults| faults.remaining.clone());
+    let change = match (is_same_case(old, new), faults(old) == faults(new)) {
+        (true, true) => return None,
+        (true, false) => "now has fewer faults or targets",
+        (false, _) => "was replaced by a simpler case",
+    };
+    Some(format!("{} {change}", case_name(old)))
 }
 
 fn is_same_case(one: &Find, other: &Find) -> bool {

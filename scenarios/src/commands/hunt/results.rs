@@ -122,7 +122,7 @@ pub(super) fn add_lists(
     let mut time = Some(Duration::ZERO);
     for ((scenario, lane), clock) in scenarios.iter().zip(&state.lanes).zip(clocks) {
         let runs = lane.remaining_runs(shard);
-        hunted.lists.extend(lane.lists(scenario));
+        hunted.lists.extend(lane.lists(scenario).into_iter().chain(lane.stalls(scenario)));
         hunted.remaining_runs += runs;
         let own = || run_time(scenario, *clock, threads)?.checked_mul(runs.try_into().ok()?);
         time = time.and_then(|sum| sum.checked_add(own()?));

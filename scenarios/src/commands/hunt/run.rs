@@ -104,7 +104,8 @@ pub(super) fn run(
             }
         }
         Event::Phase(text) => tell(&format!("{text}\n")),
-        Event::Reducing => heartbeat::set_status("a run has failed; removing its unneeded faults"),
+        Event::Reducing => heartbeat::set_status("removing the unneeded faults of that finding"),
+        Event::Reduced(old, new) => announcer.on_reduction(old, new),
         Event::Found(find) => {
             announcer.on_finding(find);
             if has_programs {

@@ -27,7 +27,10 @@ impl Build<'_> {
     pub(super) fn probes(self, base: u64) -> Vec<Probe> {
         let mut known = Set::new();
         let probe = |scenario: &Scenario| match calm_run(scenario, base, self.is_guided) {
-            Some((calm, seed)) => vec![Probe::of_calm_run(scenario, &calm, seed)],
+            Some((mut calm, seed)) => {
+                calm.limit_wait(Scenario::CALM_WAIT);
+                vec![Probe::of_calm_run(scenario, &calm, seed)]
+            }
             None => probes([(scenario, scenario.seeds.start)].into_iter()),
         };
         self.scenarios.iter().filter(|scenario| known.insert(scenario.protocol.name)).flat_map(probe).collect()

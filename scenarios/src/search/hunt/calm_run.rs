@@ -1,5 +1,8 @@
 //! Runs programs once without faults, so that a broken set-up is not taken for the effect of one.
-//! A guided hunt also plans its list of patterns and crash sites from this run.
+//! A guided hunt also plans its list of patterns and crash sites from this run, even if it fails.
+//!
+//! With clients, the run has a budget for its recovery. If it spends that, the hunt says what it is
+//! waiting for. If the hunt has short runs, this is one of them, and the full one follows later.
 
 use std::borrow::Cow;
 
@@ -7,19 +10,23 @@ use shaketable_reports::{Notice, counted};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::{Abort, Verdict};
+use shaketable_sim::result::Coverage;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::spec::history;
 
 use super::Event;
 use super::Hunt;
+use super::known_failures::has_violated;
 use super::origin::{RequestRun, RunOrigin};
 use super::patterns::PatternList;
 use super::prepared::PreparedRun;
 use super::races::RaceList;
 use super::requests::RequestList;
 use super::scheduling::TURN;
+use super::short_runs::{ShortRun, ShortRuns};
 use super::sites::SitePass;
 use super::sources::{Repeat, list_seed};
+use super::state::Lane;
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::runtime::Cancelled;
@@ -39,8 +46,21 @@ fn exits_in_startup(verdict: &Verdict) -> bool {
     matches!(verdict, Verdict::Violation(violation) if violation.at == Instant::ZERO && violation.property == NO_UNPLANNED_EXIT)
 }
 
-/// Returns the run without faults with which a hunt from this seed begins, if it has one.
+/// Returns the factor that short runs save, if a hunt begins with them.
+fn saving(hunted: &Scenario, is_guided: bool) -> Option<u64> {
+    (is_guided && hunted.runtime.checks_setup() && expects_pass(hunted)).then(|| hunted.saving_of_short_runs())?
+}
+
+/// Returns the run without faults with which a hunt from this seed begins, if it has one. It has
+/// the full recovery bound.
 pub(super) fn calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<(Scenario, Seed)> {
+    match saving(hunted, is_guided) {
+        Some(_) => Some((hunted.short_calm_run(), list_seed(base))),
+        None => full_calm_run(hunted, base, is_guided),
+    }
+}
+
+pub(super) fn full_calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<(Scenario, Seed)> {
     if !hunted.runtime.checks_setup() || !(is_guided || expects_pass(hunted)) {
         return None;
     }
@@ -55,20 +75,38 @@ pub(super) fn calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<
     Some((scenario, Seed(base)))
 }
 
+/// Notes the first violation of a run without faults.
+pub(super) fn add_setup_remark(verdict: &Verdict, cannot_start: bool, coverage: &mut Coverage) {
+    let (Verdict::Violation(violation), false) = (verdict, has_setup_failure(coverage)) else { return };
+    let summary = violation.story.first().map_or("", String::as_str);
+    let reason = format!("a run without faults fails with {}: {summary}", violation.signature());
+    let remedy = match cannot_start {
+        true => "correct its configuration, or omit the service; `inspect --boot` shows the whole start-up",
+        false => "it is a mistake in the set-up, or a bug that needs no fault, such as a race",
+    };
+    Remark::new(RemarkClass::Setup, "fails-without-faults", &reason, remedy).add_to(coverage);
+}
+
+fn has_setup_failure(coverage: &Coverage) -> bool {
+    !Remark::all(RemarkClass::Setup, coverage).is_empty()
+}
+
 impl<'a> Hunt<'a> {
     /// Returns the first run of a scenario, if that was the one without faults.
     pub(super) fn failed_calm_run(&self, lane: usize) -> Option<PreparedRun<'a>> {
-        self.has_setup_failure(lane).then(|| self.calm_run(lane)).flatten()
+        let Lane { coverage, short, .. } = &self.state.lanes[lane];
+        has_setup_failure(coverage).then(|| self.calm_run(lane, short.is_some())).flatten()
     }
 
-    fn has_setup_failure(&self, lane: usize) -> bool {
-        !Remark::all(RemarkClass::Setup, &self.state.lanes[lane].coverage).is_empty()
-    }
-
-    fn calm_run(&self, lane: usize) -> Option<PreparedRun<'a>> {
-        let (scenario, seed) = calm_run(&self.scenarios[lane], self.store.base, self.options.is_guided)?;
-        let origin =
-            if scenario.has_suite() { RunOrigin::Requests(RequestRun::Packed(Vec::new())) } else { RunOrigin::Anew };
+    fn calm_run(&self, lane: usize, is_short: bool) -> Option<PreparedRun<'a>> {
+        let (hunted, base) = (&self.scenarios[lane], self.store.base);
+        let make = if is_short { calm_run } else { full_calm_run };
+        let (scenario, seed) = make(hunted, base, self.options.is_guided)?;
+        let origin = match scenario.has_suite() {
+            _ if is_short => RunOrigin::Short(ShortRun::calm(seed)),
+            true => RunOrigin::Requests(RequestRun::Packed(Vec::new())),
+            false => RunOrigin::Anew,
+        };
         Some(PreparedRun {
             lane,
             place: self.store.part().interleaved(0, TURN),
@@ -76,6 +114,7 @@ impl<'a> Hunt<'a> {
             origin,
             scenario: Cow::Owned(scenario),
             is_altered: true,
+            full_wait: None,
             seed,
             purpose: Purpose::Setup,
             repeat: Repeat::Never,
@@ -88,7 +127,16 @@ impl<'a> Hunt<'a> {
         for (lane, hunted) in self.scenarios.iter().enumerate() {
             let is_new = self.state.lanes[lane].runs == 0 && self.state.rest.is_empty();
             let is_due = is_new && !runner.is_spent(self.state.runs()) && !self.has_failed_fast();
-            let Some(one) = is_due.then(|| self.calm_run(lane)).flatten() else { continue };
+            if !is_due {
+                continue;
+            }
+            let mut saving = saving(hunted, self.options.is_guided);
+            let Some(mut one) = self.within_budget(runner, lane, saving.is_some())? else { continue };
+            if saving.is_some() && one.full_wait.is_none() && lacks_verdict(runner, &one)? {
+                // A short run may end before the system has shown what the scenario requires.
+                (saving, one) = (None, self.within_budget(runner, lane, false)?.unwrap_or(one));
+            }
+            self.state.lanes[lane].short = saving.map(ShortRuns::new);
             if expects_pass(hunted) {
                 self.check_setup(runner, &one)?;
             }
@@ -100,26 +148,52 @@ impl<'a> Hunt<'a> {
         Ok(())
     }
 
+    /// Returns the run without faults, with the budget as its bound if that suffices, and else with
+    /// the full one. The stall of a short run keeps it, because other runs may come first.
+    fn within_budget(
+        &mut self,
+        runner: Runner<'_>,
+        lane: usize,
+        is_short: bool,
+    ) -> Result<Option<PreparedRun<'a>>, Cancelled> {
+        let Some(one) = self.calm_run(lane, is_short) else { return Ok(None) };
+        let one = one.waiting(Scenario::CALM_WAIT);
+        if one.full_wait.is_none() {
+            return Ok(Some(one));
+        }
+        let run = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
+        let has_stalled = one.has_stalled(&run);
+        if has_stalled {
+            (self.watch)(Event::Phase(&one.describe_calm_stall(&run)));
+        }
+        Ok(Some(if run.verdict == Verdict::Pass || (has_stalled && is_short) { one } else { one.with_full_wait() }))
+    }
+
     /// Plans the patterns and the pass over the crash sites. If the run without faults has failed,
-    /// its continuation serves instead, so that a shallow bug does not prevent the list. The cache
-    /// has either run.
-    fn plan_list(&mut self, runner: Runner<'_>, one: PreparedRun<'_>) -> Result<(), Cancelled> {
-        let (lane, known) = (one.lane, self.known_failures(one.lane, one.place));
-        let (hunted, one) = (&self.scenarios[lane], one.disabling(&known));
+    /// its continuation serves instead, or else its part before the failure. The cache has either.
+    pub(super) fn plan_list(&mut self, runner: Runner<'_>, one: PreparedRun<'_>) -> Result<(), Cancelled> {
+        let (lane, mut known) = (one.lane, self.known_failures(one.lane, one.place));
+        let disabled = one.scenario.plan.disabled_properties();
+        let missing = Vec::from_iter(known.iter().filter(|name| !disabled.contains(name)).cloned());
+        let (hunted, one) = (&self.scenarios[lane], one.disabling(&missing));
         let run = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
         let (state, visits) = (&mut self.state.lanes[lane], &run.diagnosis.site_visits);
-        if run.verdict != Verdict::Pass {
-            let reason = "no pattern or crash site was tried, because the run without faults does not pass";
-            // Reports show gaps only beside passing runs, and there may be none.
-            let remark = Remark::new(RemarkClass::Advice, "no-crash-sites", reason, "correct that run first");
-            if !visits.is_empty() {
-                remark.add_to(&mut state.coverage);
-            }
+        // The trials of a suite are compared with its results in this run.
+        let lacks_baseline = hunted.has_suite() && run.verdict != Verdict::Pass;
+        if lacks_baseline || run.verdict.abort() == Some(Abort::CannotSimulate) || state.cannot_be_simulated() {
             return Ok(());
+        }
+        if one.origin == RunOrigin::Listing {
+            // Others may have been found with faults.
+            known.retain(|name| has_violated(&run, name));
+        }
+        if let (Verdict::Violation(violation), false) = (&run.verdict, one.has_stalled(&run)) {
+            known.push(violation.signature());
         }
 
         runner.prepare(hunted)?;
-        let has_sites = hunted.site_listing().is_some();
+        let is_short = matches!(one.origin, RunOrigin::Short(_));
+        let has_sites = !is_short && hunted.site_listing().is_some();
         let writes = visits.iter().filter(|visit| visit.site.error.is_some());
         let writers = has_sites.then(|| writes.map(|visit| visit.node).collect());
         let latencies = run.history.iter().filter_map(|operation| match operation.outcome {
@@ -128,6 +202,11 @@ impl<'a> Hunt<'a> {
         });
         let (events, duration) = (run.coverage.events, run.end.since(Instant::ZERO));
         let profile = Profile { events, duration, writers, latencies: latencies.collect() };
+        if let Some(short) = state.short.as_mut().filter(|_| is_short) {
+            let scenario = hunted.short_form(0);
+            short.patterns = PatternList::new(&scenario, &run, &profile, known).brief(&scenario);
+            return Ok(());
+        }
         let report = RequestReport::of(&run.diagnosis).cloned().unwrap_or_default();
         // A library's suite fails whenever its database does, and has no service that must recover.
         if !hunted.has_suite() || report.has_application {
@@ -166,18 +245,11 @@ impl<'a> Hunt<'a> {
                 Ok(())
             };
         };
-        let cannot_start = exits_in_startup(verdict) && never_starts(runner, one)?;
-        // A start that was cancelled after this point has added the remark already.
-        if !self.has_setup_failure(lane) {
-            let summary = violation.story.first().map_or("", String::as_str);
-            let reason = format!("a run without faults fails with {}: {summary}", violation.signature());
-            let remedy = match cannot_start {
-                true => "correct its configuration, or omit the service; `inspect --boot` shows the whole start-up",
-                false => "it is a mistake in the set-up, or a bug that needs no fault, such as a race",
-            };
-            let remark = Remark::new(RemarkClass::Setup, "fails-without-faults", &reason, remedy);
-            remark.add_to(&mut self.state.lanes[lane].coverage);
+        if one.has_stalled(&finished.attempt.run) {
+            return self.take(runner, one.clone(), finished);
         }
+        let cannot_start = exits_in_startup(verdict) && never_starts(runner, one)?;
+        add_setup_remark(verdict, cannot_start, &mut self.state.lanes[lane].coverage);
         if !cannot_start {
             return self.take(runner, one.clone(), finished);
         }
@@ -190,6 +262,10 @@ impl<'a> Hunt<'a> {
             .add_to(&mut state.inconclusive);
         Ok(())
     }
+}
+
+fn lacks_verdict(runner: Runner<'_>, one: &PreparedRun<'_>) -> Result<bool, Cancelled> {
+    Ok(matches!(runner.outcome(one.subject(), one.seed, Purpose::Setup)?.verdict, Verdict::Inconclusive(_)))
 }
 
 /// Returns whether the services of a run also exit in further start-ups.

@@ -32,9 +32,14 @@ impl<'a> Hunt<'a> {
         mut one: PreparedRun<'a>,
         mut finished: Finished,
     ) -> Result<(), Cancelled> {
+        if finished.attempt.deterministic && one.has_stalled(&finished.attempt.run) {
+            self.suspect_stall(&one, &finished);
+            return Ok(());
+        }
         if let Some(enabled) = self.with_new_cause_enabled(&one, &finished.attempt.run) {
             (finished, one) = (enabled.attempt(runner)?, enabled);
         }
+        (one, finished) = self.with_verdict_of_full_bound(runner, one, finished)?;
         self.check(runner, &one, &mut finished.attempt)?;
         loop {
             match self.follow_failure(runner, &one, &mut finished) {

@@ -35,7 +35,10 @@ impl Hunt<'_> {
     pub(super) fn branches(&self) -> Vec<Branches> {
         let rebuild = |lane: usize, &(index, ref origin): &(u64, RunOrigin)| {
             let due = DueRun { lane, place: index, bug: None, made: Some(origin.clone()) };
-            let run = self.failed_calm_run(lane).filter(|_| index == 0).unwrap_or_else(|| self.prepare(&due));
+            let run = self
+                .failed_calm_run(lane)
+                .filter(|calm| index == 0 && calm.origin == *origin)
+                .unwrap_or_else(|| self.prepare(&due));
             (index, (run.scenario.into_owned(), run.seed))
         };
         let lanes = self.state.lanes.iter().enumerate();

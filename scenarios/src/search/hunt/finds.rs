@@ -11,6 +11,8 @@ use shaketable_sim::result::Run;
 use shaketable_sim::result::remark::TO_REVIEW;
 use shaketable_verdicts::classes::{Certainty, Needs};
 
+use super::known_failures::continuable_failure;
+use super::origin::RunOrigin;
 use super::prepared::{Finished, PreparedRun};
 use super::reduction::{is_affordable, is_quick};
 use super::sources::Counted;
@@ -55,6 +57,13 @@ impl Hunt<'_> {
     fn replaced_by(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<usize> {
         let index = self.look_up(one, attempt)?.ok()?;
         replaces(one, &attempt.run, &self.state.finds[index].kept).then_some(index)
+    }
+
+    /// Returns whether a run has a known failure that needs no more than to be counted.
+    pub(super) fn is_settled(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> bool {
+        matches!(self.look_up(one, attempt), Some(Ok(_)))
+            && self.replaced_by(one, attempt).is_none()
+            && continuable_failure(&one.scenario, attempt).is_none()
     }
 
     /// Returns the index that a new failure will get, if it is saved before its replay.
@@ -128,7 +137,9 @@ impl Hunt<'_> {
             && find.kept.faults.as_ref().is_some_and(|faults| !faults.is_minimal);
         self.removals.begin(runner, find, scenario, attempt);
         if found.is_err() {
-            self.report(index, is_quick(scenario, run));
+            // A short run has few faults, and must not hold up the next ones.
+            let is_short = matches!(one.origin, RunOrigin::Short(_)) && !self.options.fails_fast;
+            self.report(index, is_quick(scenario, run) && !is_short);
         }
         if start == Start::Boot {
             self.remove_superseded(index);
@@ -160,23 +171,17 @@ impl Hunt<'_> {
     }
 
     /// Saves the state with a new finding, and reports it if it is unexpected or needs a review.
-    /// Unrelated faults would obscure its cause, so their removal precedes the announcement.
-    fn report(&mut self, index: usize, may_wait: bool) {
+    /// If it `is_urgent`, the removal of any unrelated faults follows at once.
+    fn report(&mut self, index: usize, is_urgent: bool) {
         self.save_state_early();
         let find = &self.state.finds[index];
         let is_waived = self.options.waivers.file_for(find, &self.state).is_some();
         if (find.expected || is_waived) && find.signature != TO_REVIEW {
             return;
         }
-        if may_wait && find.is_removal_due && find.kept.needs.is_ambiguous() {
-            self.removals.unannounced.push(find.kept.evidence.clone());
-        } else {
-            self.announce(index);
+        if is_urgent && find.is_removal_due && find.kept.needs.is_ambiguous() {
+            self.removals.urgent.push(find.kept.evidence.clone());
         }
-    }
-
-    pub(super) fn announce(&mut self, index: usize) {
-        let find = &self.state.finds[index];
         self.announced.push(find.kept.evidence.clone());
         (self.watch)(Event::Found(find));
     }

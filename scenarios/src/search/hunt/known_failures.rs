@@ -75,10 +75,8 @@ impl<'a> Hunt<'a> {
         known.remove(known.iter().position(|name| has_violated(run, name) && self.case_of(name, one, run).is_none())?);
         let (scenario, _) =
             one.source.make(&self.sources[one.lane], &self.state.lanes[one.lane], one.place, &one.origin);
-        Some(
-            PreparedRun { scenario, purpose: Purpose::Continuation, repeat: Repeat::Never, ..one.clone() }
-                .disabling(&known),
-        )
+        let enabled = PreparedRun { scenario, purpose: Purpose::Continuation, repeat: Repeat::Never, ..one.clone() };
+        Some(enabled.with_full_wait().disabling(&known))
     }
 
     /// Returns the index of the finding that stands for a disabled failure in a run.

@@ -250,6 +250,7 @@ impl Lane {
         self.classes.merge(other.classes);
         self.sites.merge(other.sites);
         self.patterns.merge(other.patterns);
+        other.short.into_iter().for_each(|short| self.short.get_or_insert_default().merge(short));
         self.races.merge(other.races);
         self.requests.merge(other.requests);
         self.add_pairs(other.pairs);

@@ -15,6 +15,7 @@
 //!   `shares` divides it among those. For protocols, `lookahead` begins them before they are due.
 //! - For programs, `patterns`, `sites`, `requests` and `races` are the list that comes first,
 //!   `progress` says how far it is, and an `archive` keeps moments to branch at.
+//!   Expensive programs begin with `short_runs`, whose suspected `stalls` are checked later.
 //! - `counting` takes the results. `finds` keeps the cheapest case of each failure, `reduction`
 //!   removes its unneeded faults, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
@@ -48,8 +49,10 @@ mod requests;
 mod restart;
 mod scheduling;
 mod shares;
+mod short_runs;
 mod sites;
 mod sources;
+mod stalls;
 mod state;
 mod store;
 mod trial_result;
@@ -63,12 +66,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use shaketable_reports::{Canary, MechanismTotals, Unreached};
-use shaketable_sim::check::Abort;
 
 use crate::execution::audit::Audit;
 use crate::execution::parallel::WorkItem;
 use crate::execution::repetition::is_repeated;
-use crate::execution::runner::Runner;
+use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
@@ -111,10 +113,12 @@ pub(crate) enum Event<'a> {
     Phase(&'a str),
     /// A run has been counted, or the hunt returns to its runs.
     Progress(&'a State),
-    /// A new failure is announced once its unneeded faults are removed, which begins now.
-    Reducing,
     /// An unexpected failure is new. Its case and the state are saved.
     Found(&'a Find),
+    /// The removal of its unneeded faults begins.
+    Reducing,
+    /// That removal pauses. These are the finding as it was announced, and as it is now.
+    Reduced(&'a Find, &'a Find),
 }
 
 /// A search through scenarios.
@@ -245,7 +249,7 @@ impl<'a> Hunt<'a> {
                 let due = first_runs(&self.state.rest, runner.budget.runs - self.state.runs());
                 self.run_all(runner, &due, &|state| drop(state.rest.pop_front()));
             }
-            self.announce_reduced(runner);
+            self.reduce_urgent(runner);
             let is_pause = self.state.rest.is_empty() || runner.is_spent(self.state.runs());
             if is_pause && !self.must_stop() && !self.has_failed_fast() {
                 self.remove_faults(runner);
@@ -275,13 +279,7 @@ impl<'a> Hunt<'a> {
     /// Returns whether further runs are useless: one has run away, the audit has failed, or all
     /// scenarios are programs that cannot be simulated.
     fn must_stop(&self) -> bool {
-        self.ran_away
-            || self.audit.has_failed()
-            || self.state.lanes.iter().all(|lane| {
-                lane.inconclusive
-                    .as_ref()
-                    .is_some_and(|doubt| doubt.seeds == lane.runs && doubt.abort == Some(Abort::CannotSimulate))
-            })
+        self.ran_away || self.audit.has_failed() || self.state.lanes.iter().all(Lane::cannot_be_simulated)
     }
 
     fn has_failed_fast(&self) -> bool {
@@ -326,6 +324,10 @@ impl<'a> Hunt<'a> {
             None if self.take(runner, one.clone(), finished).is_ok() => {}
             None => return Step { is_taken: false, may_continue: false },
         }
+        if one.origin == RunOrigin::Listing {
+            // The run is counted, so the next start would not plan the list.
+            unlimited(self.plan_list(Runner::UNLIMITED, one.clone()));
+        }
         let is_replanned = plan != self.state.lanes[one.lane].premises();
         advance(&mut self.state);
         if is_replanned {
@@ -340,8 +342,8 @@ impl<'a> Hunt<'a> {
         if is_outdated {
             self.early.clear();
         }
-        let must_announce = !self.removals.unannounced.is_empty();
-        Step { is_taken: true, may_continue: !self.must_stop() && !is_outdated && !must_announce }
+        let must_reduce = !self.removals.urgent.is_empty();
+        Step { is_taken: true, may_continue: !self.must_stop() && !is_outdated && !must_reduce }
     }
 
     /// Returns the runs of the next round, with its canary runs first.
@@ -371,8 +373,11 @@ impl<'a> Hunt<'a> {
             false => Repeat::Never,
         };
         let purpose = Purpose::Run;
-        let run = PreparedRun { lane, place, origin, source, scenario, is_altered: false, seed, purpose, repeat, bug };
-        run.disabling(&self.known_failures(lane, place))
+        let wait = origin.short_wait();
+        let (is_altered, full_wait) = (false, None);
+        let run =
+            PreparedRun { lane, place, origin, source, scenario, is_altered, full_wait, seed, purpose, repeat, bug };
+        wait.into_iter().fold(run, PreparedRun::waiting).disabling(&self.known_failures(lane, place))
     }
 }
 

@@ -1,9 +1,11 @@
 //! The origin of a run, from which a resumed hunt makes it again.
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::base::time::Span;
 use shaketable_verdicts::classes::{Certainty, Classes};
 
 use super::archive::Lineage;
+use super::short_runs::{ShortFaults, ShortRun};
 use crate::runtime::races::RaceTrial;
 use crate::runtime::requests::RequestSite;
 use crate::scenario::auto::{Pack, PatternTrial, SiteTrial};
@@ -21,6 +23,9 @@ pub(crate) enum RunOrigin {
     Race(RaceTrial),
     /// Drawn from the seed of its index, but without these classes of fault.
     Without(Vec<Classes>),
+    Short(ShortRun),
+    /// As the full run without faults, after the first short runs.
+    Listing,
 }
 
 impl RunOrigin {
@@ -31,10 +36,14 @@ impl RunOrigin {
         }
     }
 
+    pub(super) fn short_wait(&self) -> Option<Span> {
+        if let RunOrigin::Short(run) = self { run.wait } else { None }
+    }
+
     /// Returns how likely it is that a failure of such a run needs all of its classes of fault.
     pub(super) fn certainty(&self) -> Certainty {
         let trials = match self {
-            RunOrigin::Race(_) => 1,
+            RunOrigin::Race(_) | RunOrigin::Short(ShortRun { faults: ShortFaults::Pattern(_), .. }) => 1,
             RunOrigin::Sites(run) => run.trials().len(),
             RunOrigin::Requests(run) => run.sites().len(),
             _ => self.patterns().len(),

@@ -84,8 +84,27 @@ impl PatternList {
         PatternList { trials, ignored, costs: Vec::new(), end_of_load: end_of_load(scenario, run) }
     }
 
+    /// Returns a new list without the patterns that need long runs. Of the first trials, those with
+    /// a single fault come first.
+    pub(super) fn brief(self, scenario: &Scenario) -> PatternList {
+        let trials = self.trials.all().iter().map(|(trial, _)| trial).filter(|trial| scenario.is_brief(trial));
+        let (first, others): (Vec<_>, Vec<_>) =
+            trials.cloned().partition(|trial| trial.is_first && trial.is_packable());
+        PatternList { trials: first.into_iter().chain(others).collect(), ..self }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.trials.all().len()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.trials.all().is_empty()
+    }
+
+    /// Returns one of the tolerated patterns. Consecutive numbers select them in turn.
+    pub(super) fn tolerated(&self, number: u64) -> Option<&PatternTrial> {
+        let tolerated = || self.trials.at(&[State::Tolerated]);
+        tolerated().nth(number.checked_rem(tolerated().count() as u64)? as usize)
     }
 
     pub(super) fn has_suspects(&self) -> bool {
@@ -162,7 +181,12 @@ impl PatternList {
         self.costs.iter_mut().zip(costs).for_each(|(own, more)| *own = own.saturating_add(more));
     }
 
-    fn observe_alone(&self, ran: TrialRun<'_>) -> Observation {
+    /// Records the result of a trial that had a run of its own.
+    pub(super) fn record_alone(&mut self, trial: &PatternTrial, observation: Observation) {
+        self.trials.record(&[(trial, observation)], true);
+    }
+
+    pub(super) fn observe_alone(&self, ran: TrialRun<'_>) -> Observation {
         let mut injected = ran.run.applied.iter().filter(|fault| fault.kind != OPERATOR_COMMAND).peekable();
         // A program that never reads its clock twice in a row has no place for such a step.
         let is_missed = injected.peek().is_none() && clock_readers(&ran.scenario.config).is_empty();
@@ -175,6 +199,7 @@ impl PatternList {
         let (own, next) = (&periods[0], periods.get(1).map_or(Instant::MAX, |next| next.start));
         match (&ran.run.verdict, ran.failure(&self.ignored)) {
             (Verdict::Violation(_), _) if ran.end() < own.start => return Observation::Unreached,
+            (Verdict::Violation(_), Some(Observation::Undecided)) => return Observation::Undecided,
             (Verdict::Violation(_), _) => return Observation::Failed,
             // Runs continue past a known failure, so its suspects can wait.
             (_, Some(_)) => return Observation::Undecided,

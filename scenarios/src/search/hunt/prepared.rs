@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
 use shaketable_sim::base::rng::Seed;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::protocol::Bug;
 use shaketable_sim::result::Diagnosis;
 
@@ -29,6 +30,8 @@ pub(super) struct PreparedRun<'a> {
     pub(super) scenario: Cow<'a, Scenario>,
     /// Whether it differs from the run of its origin: it disables known failures, or has no faults.
     pub(super) is_altered: bool,
+    /// The recovery bound of its origin, if `scenario` has a shorter one.
+    pub(super) full_wait: Option<Span>,
     /// The seed.
     pub(super) seed: Seed,
     pub(super) purpose: Purpose,
@@ -65,6 +68,23 @@ impl<'a> PreparedRun<'a> {
         if !properties.is_empty() {
             self.scenario.to_mut().plan.disable_properties(properties);
             self.is_altered = true;
+        }
+        self
+    }
+
+    /// Returns the run with at most this wait for a recovery, if its scenario allows that.
+    pub(super) fn waiting(mut self, wait: Span) -> PreparedRun<'a> {
+        self.full_wait = self.scenario.to_mut().limit_wait(wait);
+        self
+    }
+
+    /// Returns the run with its full recovery bound.
+    pub(super) fn with_full_wait(mut self) -> PreparedRun<'a> {
+        if let Some(bound) = self.full_wait.take() {
+            self.scenario.to_mut().plan.set_extend_to(Some(bound));
+        }
+        if let RunOrigin::Short(run) = &mut self.origin {
+            run.wait = None;
         }
         self
     }

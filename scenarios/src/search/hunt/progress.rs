@@ -95,7 +95,9 @@ impl Lane {
         let mut requests = list_of("lost responses", &states, self.requests.suspects().map(describe_site).collect());
         requests.has_resend = self.requests.has_resend;
         requests.survived = scenario.has_suite().then(|| states.iter().filter(|it| **it == State::Tolerated).count());
+        let short = self.short.iter().flat_map(|short| short.patterns.results(scenario));
         let mut lists = vec![
+            named_list("short patterns", "pattern", &Vec::from_iter(short)),
             list_of("concurrent requests", &self.races.states(), Vec::new()),
             requests,
             named_list("fault patterns", "pattern", &Vec::from_iter(self.patterns.results(scenario))),
@@ -106,9 +108,20 @@ impl Lane {
         lists
     }
 
+    /// Returns the progress through the checks of suspected stalls, if there are any.
+    pub(crate) fn stalls(&self, scenario: &Scenario) -> Option<ListProgress> {
+        self.short.as_ref()?.stalls.progress(scenario)
+    }
+
+    /// Returns about how many runs a shard needs for its patterns, crash sites and stalls.
+    fn remaining_trials(&self, shard: Shard) -> u64 {
+        let short = self.short.as_ref().map_or(0, |short| short.remaining_runs(shard));
+        short + self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard)
+    }
+
     /// Returns about how many runs a shard needs to finish its lists.
     pub(crate) fn remaining_runs(&self, shard: Shard) -> u64 {
-        let list = self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard);
+        let list = self.remaining_trials(shard);
         let requests = if self.requests.has_pending(shard) { self.requests.remaining_runs() } else { 0 };
         list_runs(list) + requests + self.races.pending(shard).count() as u64
     }
@@ -127,8 +140,7 @@ impl Lane {
             let time =
                 time.map_or(String::new(), |time| format!(" ({})", shown((time.as_secs() + 1).next_multiple_of(10))));
             let remedy = format!("repeat the command with a budget for about {}{time}", counted(runs, "more run"));
-            let list = self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard);
-            let reason = match (self.races.pending(shard).count(), list) {
+            let reason = match (self.races.pending(shard).count(), self.remaining_trials(shard)) {
                 (1.., _) => "the remaining races and faults",
                 (0, 1..) => "the remaining patterns and crash sites",
                 (0, 0) => "the remaining lost responses",

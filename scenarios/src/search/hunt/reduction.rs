@@ -1,8 +1,8 @@
 //! Removes the unneeded faults from the cases of programs, with a quarter of the work so far.
 //!
-//! The removals advance between two rounds. One whose finding would be unclear without it begins at
-//! once, and later ones repay that advance. Their progress is not stored, so a resumed hunt starts
-//! each again from its saved case.
+//! The removals advance between two rounds. One whose finding would be unclear without it begins
+//! right after the announcement, and later ones repay that advance. Their progress is not stored,
+//! so a resumed hunt starts each again from its saved case.
 
 use std::time::{Duration, Instant};
 
@@ -33,7 +33,7 @@ const SEARCH_SHARE: u64 = 3;
 /// Leaves budget for other failures if one needs many faults.
 const MAX_RUNS_PER_CASE: u64 = 40;
 
-/// The most runs by which a removal delays the announcement of its finding.
+/// The most runs by which a removal gets ahead of its share.
 const MAX_EARLY_RUNS: u64 = 16;
 
 const RIGOR: Rigor = Rigor { failures: 4, seeds: 12 };
@@ -44,7 +44,7 @@ pub(super) fn is_affordable(run: &Run<AnyService>) -> bool {
     !run.applied.iter().any(|fault| fault.kind == "pause" && fault.lasting > Some(LONGEST_PAUSE))
 }
 
-/// Returns whether the announcement of a failure can wait for a removal. An experiment that passes
+/// Returns whether the search can wait for the removal of a failure. An experiment that passes
 /// runs to the end of its scenario, which may be much later than the failure.
 pub(super) fn is_quick(scenario: &Scenario, run: &Run<AnyService>) -> bool {
     const LONGEST_REST: Span = Span::secs(60);
@@ -56,8 +56,8 @@ pub(super) fn is_quick(scenario: &Scenario, run: &Run<AnyService>) -> bool {
 pub(super) struct Removals {
     /// Each with the present case of its finding.
     active: Vec<(Evidence, Removal)>,
-    /// The cases of the new findings that are announced only with fewer faults.
-    pub(super) unannounced: Vec<Evidence>,
+    /// The cases of the new findings whose removals do not wait for their share.
+    pub(super) urgent: Vec<Evidence>,
     pub(super) elapsed: Duration,
 }
 
@@ -98,14 +98,15 @@ impl Hunt<'_> {
         self.state.removal_cost += removal.cost() - cost;
     }
 
-    /// Announces the waiting findings, each without the faults that its own seed does not need.
-    pub(super) fn announce_reduced(&mut self, runner: Runner<'_>) {
+    /// Removes the faults that the urgent findings do not need in their own seeds.
+    pub(super) fn reduce_urgent(&mut self, runner: Runner<'_>) {
         let began = Instant::now();
-        for case in std::mem::take(&mut self.removals.unannounced) {
+        for case in std::mem::take(&mut self.removals.urgent) {
             // It may have been withdrawn or replaced. The final report has any that remains.
             let position = self.removals.active.iter().position(|(own, _)| *own == case);
             let Some((position, index)) = position.zip(self.finding_of(&case)) else { continue };
             let (_, mut removal) = self.removals.active.remove(position);
+            let announced = self.state.finds[index].clone();
             (self.watch)(Event::Reducing);
             while !removal.is_comparing() && removal.runs() < MAX_EARLY_RUNS && !runner.is_over() {
                 let limit = MAX_EARLY_RUNS - removal.runs();
@@ -118,7 +119,8 @@ impl Hunt<'_> {
                 self.removals.active.insert(position, (self.state.finds[index].kept.evidence.clone(), removal));
             }
             let index = self.remove_superseded(index);
-            self.announce(index);
+            self.announced.push(self.state.finds[index].kept.evidence.clone());
+            (self.watch)(Event::Reduced(&announced, &self.state.finds[index]));
             (self.watch)(Event::Progress(&self.state));
         }
         self.removals.elapsed += began.elapsed();

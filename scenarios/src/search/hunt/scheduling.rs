@@ -11,6 +11,7 @@ use shaketable_sim::result::Coverage;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::classes::Classes;
 
+use super::short_runs::{ShortRun, ShortRuns};
 use super::state::{DueRun, Lane};
 use crate::execution::evidence::Requirements;
 use crate::scenario::{Scenario, Strategy};
@@ -74,8 +75,9 @@ pub(super) fn charge(events: u64, met_before: Option<u64>) -> u64 {
 
 impl Lane {
     /// Returns the facts whose change ends a turn, because its remaining runs are the wrong ones.
-    pub(super) fn premises(&self) -> (Vec<Classes>, bool) {
-        (self.classes.failing(), self.patterns.has_suspects())
+    pub(super) fn premises(&self) -> (Vec<Classes>, bool, Option<ShortRun>) {
+        let stall = self.short.as_ref().and_then(ShortRuns::due_stall);
+        (self.classes.failing(), self.patterns.has_suspects(), stall.cloned())
     }
 
     /// Returns the coverage, with the evidence that a pass requires.

@@ -26,6 +26,7 @@ impl Shares {
             RunOrigin::Requests(_) | RunOrigin::Race(_) => 2,
             RunOrigin::Anew | RunOrigin::Without(_) => 3,
             RunOrigin::Branch(..) => 4,
+            RunOrigin::Short(_) | RunOrigin::Listing => return,
         };
         self.costs[source] = self.costs[source].saturating_add(cost);
         self.runs[source] = self.runs[source].saturating_add(1);

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::{Canary, Excess, First, NeededFaults, Notice, Split};
+use shaketable_sim::check::Abort;
 use shaketable_sim::result::Coverage;
 use shaketable_verdicts::classes::{Classes, Needs, Tally};
 
@@ -14,6 +15,7 @@ use super::patterns::PatternList;
 use super::races::RaceList;
 use super::requests::RequestList;
 use super::shares::Shares;
+use super::short_runs::ShortRuns;
 use super::sites::SitePass;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Expected, Scenario};
@@ -108,6 +110,9 @@ pub(crate) struct Lane {
     pub(crate) races: RaceList,
     #[serde(default, skip_serializing_if = "Shares::is_empty")]
     pub(super) shares: Shares,
+    /// `None` unless a guided hunt of programs has begun with short runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) short: Option<ShortRuns>,
     /// The failures of a guided hunt of programs, by their classes of fault.
     #[serde(default, skip_serializing_if = "Tally::is_empty")]
     pub(super) classes: Tally,
@@ -136,6 +141,17 @@ impl Lane {
     /// Returns the growth of coverage in a guided hunt: numbers of runs, and of states until then.
     pub(crate) fn growth(&self) -> Vec<(u64, u64)> {
         self.archive.growth()
+    }
+
+    /// Returns whether all of its runs were aborted for that reason.
+    pub(super) fn cannot_be_simulated(&self) -> bool {
+        let is_total = |doubt: &Notice| doubt.seeds == self.runs && doubt.abort == Some(Abort::CannotSimulate);
+        self.inconclusive.as_ref().is_some_and(is_total)
+    }
+
+    /// Returns the number of runs that are not short.
+    pub(super) fn full_runs(&self) -> u64 {
+        self.short.as_ref().map_or(self.runs, |short| short.full.runs)
     }
 
     pub(super) fn add_pairs(&mut self, pairs: Vec<(String, String)>) {
@@ -278,7 +294,8 @@ impl State {
         let counted = |lane: &Lane| {
             let own =
                 [lane.runs, lane.skipped, lane.finding, lane.charge, lane.completed, lane.coverage.largest_count()];
-            own.into_iter().chain(lane.branches.iter().map(|(at, _)| *at)).all(|count| count < MOST)
+            let short = lane.short.iter().flat_map(|short| [short.total().runs, short.random_runs]);
+            own.into_iter().chain(short).chain(lane.branches.iter().map(|(at, _)| *at)).all(|count| count < MOST)
         };
         self.lanes.len() == scenarios
             && self.lanes.iter().all(counted)

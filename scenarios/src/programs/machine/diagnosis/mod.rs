@@ -5,6 +5,7 @@
 pub(in crate::programs) mod errors;
 mod forms;
 pub(in crate::programs) mod message;
+mod tails;
 mod waits;
 
 use std::collections::BTreeMap;
@@ -22,6 +23,7 @@ use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use crate::programs::spec::text::printable;
 use crate::runtime::story;
 use errors::ServiceErrors;
+use tails::Tails;
 use waits::Observed;
 
 /// An event at most this long before the end of a run has caused that end. A machine's clock may
@@ -41,6 +43,7 @@ pub(super) struct Evidence {
     /// By signature. Those of disabled properties stay unused.
     symptoms: BTreeMap<String, Symptom>,
     pub(super) errors: ServiceErrors,
+    pub(super) tails: Tails,
     crash: Option<Capture<Crash>>,
     /// A test command that ran out of time, and the calls of all machines before it was killed.
     timeout: Option<Capture<(Job, Vec<Observed>)>>,

@@ -41,7 +41,17 @@ impl Cluster {
             None => {
                 self.add_last_error(verdict);
                 self.evidence.borrow().explain(verdict, symptom, end);
+                self.add_logs(verdict);
             }
+        }
+    }
+
+    fn add_logs(&self, verdict: &mut Verdict) {
+        if let Verdict::Violation(violation) = verdict
+            && violation.check == "liveness"
+            && self.peers.borrow().disruptions == 0
+        {
+            violation.story.extend(self.evidence.borrow().tails.describe());
         }
     }
 
@@ -58,10 +68,16 @@ impl Cluster {
 
 impl Guest {
     pub(super) fn note_log_line(&self, line: &str, io: &Io<'_>) {
-        if !is_error(line) || self.config.is_client(self.me) {
+        if self.config.is_client(self.me) {
             return;
         }
         let (peers, faults) = (self.cluster.peers.borrow(), self.cluster.faults.borrow());
+        if peers.disruptions == 0 {
+            self.cluster.evidence.borrow_mut().tails.add(self.me, || self.config.name(self.me).to_string(), line);
+        }
+        if !is_error(line) {
+            return;
+        }
         let period = match (peers.has_outage(), peers.disruptions, io.clock_step) {
             (true, ..) => Period::DuringFault,
             (false, 0, 0) => Period::BeforeFaults,

@@ -10,7 +10,7 @@ use shaketable_sim::base::time::Span;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::spec::history::Outcome;
+use shaketable_sim::spec::history::{Operation, Outcome};
 
 use super::builder::{after, planned};
 use crate::guard;
@@ -81,6 +81,7 @@ impl Scenario {
         marker.times = u32::MAX;
         let mut trial = self.clone();
         trial.plan.faults = vec![failure, marker];
+        trial.slow_clients(0);
         let run = trial.run_until(limit.times(2));
         let failed = run.applied.iter().position(|fault| fault.kind == "pause")?;
         let elected = run.applied.get(failed + 1)?;
@@ -95,13 +96,16 @@ impl Scenario {
         }
         let mut trial = self.clone();
         trial.plan.faults.clear();
+        // The pauses of the slowest clients would be as long as many failovers.
+        trial.slow_clients(1);
         let mut start = GAP.times(2);
         for node in NodeId::all(self.plan.nodes).take(MAX_CANDIDATES) {
             let kill = planned("kill", &node.to_string(), &[])?;
             trial.plan.faults.push(kill.lasting(LIMITS[0], LIMITS[0]).at(start));
             start = start + LIMITS[0] + GAP;
         }
-        let run = trial.run_until(start);
+        // The last restart would show nothing.
+        let run = trial.run_until(start - GAP - SHORTEST);
         let writes = run.history.iter().filter(|operation| !AnyService::is_read(&operation.op));
         let successes = writes.filter_map(|write| match write.outcome {
             Outcome::Ok { returned, .. } => Some((write.invoked.at, returned.at)),
@@ -109,7 +113,14 @@ impl Scenario {
         });
         let interruptions = run.applied.iter().filter_map(|kill| {
             let later = successes.clone().filter(|(invoked, _)| *invoked > kill.at);
-            later.map(|(_, returned)| returned.since(kill.at)).min()
+            let resumed = later.map(|(_, returned)| returned).min()?;
+            // Clients that have merely paused show no interruption.
+            let is_held_up = |operation: &Operation<AnyService>| match operation.outcome {
+                Outcome::Ok { returned, .. } => returned.at.since(operation.invoked.at) >= SHORTEST,
+                Outcome::Failed | Outcome::Unknown => true,
+            };
+            let mut during = run.history.iter().filter(|operation| (kill.at..resumed).contains(&operation.invoked.at));
+            during.any(is_held_up).then(|| resumed.since(kill.at))
         });
         // A longer interruption has ended with the node's return.
         interruptions.filter(|interruption| *interruption < LIMITS[0]).max()

@@ -12,6 +12,7 @@
 //! - `builder` samples their faults, on the time scale that `failover` measures.
 //! - `branches`, `trials` and `packs` change another run: at a rare event, or at crash sites.
 //! - `requests` loses the responses to the writes of the run without faults.
+//! - `short_runs` derives the cheaper scenarios with which a hunt begins.
 
 mod applications;
 mod audits;
@@ -26,6 +27,7 @@ mod patterns;
 mod preemption;
 mod requests;
 mod shapes;
+mod short_runs;
 mod trials;
 
 use shaketable_sim::base::id::{Endpoint, NodeId};

@@ -15,7 +15,7 @@ use crate::search::hunt::trial_result::is_postponed;
 
 /// One in this many runs keeps the classes of fault that are known to fail, which may have further
 /// bugs. It is odd, because several defaults depend on the seed modulo 4.
-const WHOLE_INTERVAL: u64 = 5;
+pub(super) const WHOLE_INTERVAL: u64 = 5;
 
 pub(super) struct Fresh;
 

@@ -6,6 +6,7 @@ mod generated;
 mod pattern;
 mod race;
 mod request;
+mod short;
 mod trial;
 mod turns;
 
@@ -22,6 +23,7 @@ use super::origin::RunOrigin;
 use super::prepared::Finished;
 use super::scheduling::TURN;
 use super::shares::Shares;
+use super::short_runs::Work;
 use super::state::Lane;
 use super::trial_result::TrialRun;
 use crate::execution::run_once::Subject;
@@ -38,6 +40,7 @@ use generated::Generated;
 use pattern::Patterns;
 use race::Races;
 use request::Requests;
+use short::{Listing, Short};
 use trial::Trials;
 
 pub(super) use turns::list_runs;
@@ -175,6 +178,9 @@ impl<'a> Sources<'a> {
             lane.classes.record(classes_in(run), matches!(run.verdict, Verdict::Violation(_)));
         }
         lane.shares.add(origin, diagnosis.cost);
+        if let Some(short) = lane.short.as_mut().filter(|_| !matches!(origin, RunOrigin::Short(_))) {
+            short.full.add(Work { runs: (*origin != RunOrigin::Listing).into(), cost: diagnosis.cost });
+        }
         if was_first_pass != self.is_first_pass(lane) {
             // A source must not make up for a phase in which it had no share.
             lane.shares = Shares::default();
@@ -194,6 +200,8 @@ impl<'a> Sources<'a> {
             RunOrigin::Patterns(_) => &Patterns,
             RunOrigin::Requests(_) => &Requests,
             RunOrigin::Race(_) => &Races,
+            RunOrigin::Short(_) => &Short,
+            RunOrigin::Listing => &Listing,
         }
     }
 

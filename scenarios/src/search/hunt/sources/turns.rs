@@ -1,6 +1,6 @@
 //! The order of the sources in the turns of a guided hunt of programs.
 
-use super::{BLOCK, Branches, Fresh, Patterns, Races, Requests, Source, Sources, Trials};
+use super::{BLOCK, Branches, Fresh, Listing, Patterns, Races, Requests, Short, Source, Sources, Trials};
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::search::hunt::archive::SIBLINGS;
@@ -37,6 +37,19 @@ fn weights(scenario: &Scenario, is_first_pass: bool) -> PerSource<u64> {
 
 impl Sources<'_> {
     pub(super) fn plan_guided(&self, lane: &Lane, turn: &mut Vec<RunOrigin>) {
+        match &lane.short {
+            None => self.plan_full(lane, turn),
+            Some(short) if short.are_due() => Short.extend(self, lane, turn, TURN as usize),
+            Some(short) if !short.is_listed => Listing.extend(self, lane, turn, 1),
+            Some(short) => {
+                self.plan_full(lane, turn);
+                // A whole turn would keep the short runs waiting for minutes.
+                turn.truncate(URGENT_RUNS.max(usize::try_from(short.full.runs / 2).unwrap_or(usize::MAX)));
+            }
+        }
+    }
+
+    fn plan_full(&self, lane: &Lane, turn: &mut Vec<RunOrigin>) {
         let has_list = lane.patterns.pending(self.shard).next().is_some()
             || lane.sites.has_pending(self.shard)
             || lane.requests.has_pending(self.shard);
@@ -55,16 +68,17 @@ impl Sources<'_> {
     }
 
     fn plan_list(&self, lane: &Lane, turn: &mut Vec<RunOrigin>) {
-        let (is_new, is_first_pass) = (lane.runs < URGENT_RUNS as u64, self.is_first_pass(lane));
+        let runs = lane.full_runs();
+        let (is_new, is_first_pass) = (runs < URGENT_RUNS as u64, self.is_first_pass(lane));
         // A hunt must soon find what a sweep of the file finds.
         Fresh.extend(self, lane, turn, if is_new && self.hunted.states_faults() { BLOCK } else { 0 });
         if is_new && !self.hunted.has_services() {
-            Trials::Urgent.extend(self, lane, turn, URGENT_RUNS - lane.runs as usize);
+            Trials::Urgent.extend(self, lane, turn, URGENT_RUNS - runs as usize);
         }
         Requests.extend(self, lane, turn, lane.requests.unconfirmed());
 
         let (mut weights, mut planned) = (weights(self.hunted, is_first_pass), PerSource::default());
-        let length = turn.len() + (lane.runs / 2).clamp(SHORTEST_TURN, TURN) as usize;
+        let length = turn.len() + (runs / 2).clamp(SHORTEST_TURN, TURN) as usize;
         while let Some(index) = lane.shares.next(weights, planned).filter(|_| turn.len() < length) {
             let ((source, count), before) = (SOURCES[index], turn.len());
             source.extend(self, lane, turn, count);

@@ -61,7 +61,7 @@ impl PatternTrial {
         self.classes.suffices_for(Classes::RESTART)
     }
 
-    fn is_packable(&self) -> bool {
+    pub(crate) fn is_packable(&self) -> bool {
         Pattern::named(&self.pattern).is_some_and(|pattern| pattern.family == Family::Short)
     }
 }
@@ -72,6 +72,13 @@ impl Scenario {
     pub(crate) fn longest_outage(&self, affordable: Span) -> Option<Span> {
         let longest = if self.can_await_test() { affordable } else { affordable.min(self.nearest_window(affordable)) };
         self.allows_long_patterns().then_some(longest)
+    }
+
+    /// Returns whether a pattern needs no long outage.
+    pub(crate) fn is_brief(&self, trial: &PatternTrial) -> bool {
+        let longest = self.usual_wait().times(2).max(self.fault_window());
+        let run = self.pattern_run(std::slice::from_ref(trial), Seed(0));
+        trial.burst.is_none() && run.is_some_and(|run| run.scenario.fault_window() <= longest)
     }
 
     /// In a short, fixed window, a long pattern would only repeat a short one.
