@@ -2,8 +2,9 @@
 """Measures the views of one long run as multiples of its simulation, for this binary and a baseline.
 
 A sweep of one seed simulates it twice, so a simulation is half of that sweep, less the same for a very
-short run. A failing run counts as a simulation of as many events of the correct protocol. Each binary
-is compared with its own simulation, and each time is the least of several measurements.
+short run. A failing run counts as a simulation of as many events of the correct protocol. The speed of a
+shared host varies, so each measurement of a view lies between two of its own binary's simulation. The
+median of these ratios is printed.
 """
 
 import argparse
@@ -13,11 +14,10 @@ import subprocess
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
+from statistics import median
 
 from common import VIOLATION, Error, binary, run_script
 from timing import Process
-
-SIMULATION_REPEATS = 5
 
 # A view that needs more address space is reported as stopped.
 MAX_BYTES = 2 << 30
@@ -100,17 +100,14 @@ class Cost:
     stdout: str
 
 
-def cost(program: Path, arguments: list[str], scenario: str, repeats: int) -> Cost:
-    """Returns the cheapest of several executions, each in an empty directory."""
-    costs = []
-    for _ in range(repeats):
-        with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile("w+") as stdout:
-            Path(folder, "run.toml").write_text(scenario)
-            with Process([program, *arguments], cwd=Path(folder), stdout=stdout, stderr=subprocess.DEVNULL) as process:
-                code = process.wait()
-            stdout.seek(0)
-            costs.append(Cost(process.cpu_seconds(), process.peak_megabytes, code, stdout.read()))
-    return min(costs, key=lambda one: one.seconds)
+def cost(program: Path, arguments: list[str], scenario: str) -> Cost:
+    """Runs a command in a directory that has only the scenario."""
+    with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile("w+") as stdout:
+        Path(folder, "run.toml").write_text(scenario)
+        with Process([program, *arguments], cwd=Path(folder), stdout=stdout, stderr=subprocess.DEVNULL) as process:
+            code = process.wait()
+        stdout.seek(0)
+        return Cost(process.cpu_seconds(), process.peak_megabytes, code, stdout.read())
 
 
 def events(result: Cost) -> int:
@@ -121,12 +118,32 @@ def events(result: Cost) -> int:
     return int(count[1])
 
 
-def simulation(program: Path, one: Input) -> tuple[float, int]:
-    """Returns the CPU seconds and the events of one simulation."""
-    sweep, correct = [*SWEEP, "--format", "json"], one.protocol.split("/")[0]
-    long, short = (cost(program, sweep, one.text(correct, time), SIMULATION_REPEATS) for time in ("", "100ms"))
-    count = events(cost(program, sweep, one.text(), 1) if one.fails else long)
-    return (long.seconds - short.seconds) / 2 * count / events(long), count
+class Subject:
+    """One binary with one input."""
+
+    def __init__(self, program: Path, one: Input) -> None:
+        self.program, self.input = program, one
+        self.correct = one.protocol.split("/")[0]
+        self.events = events(self.sweep(one.protocol))
+        self.start_up = min(self.sweep(self.correct, "100ms").seconds for _ in range(3))
+        self.seconds = self.simulation()
+
+    def sweep(self, protocol: str, duration: str = "") -> Cost:
+        return cost(self.program, [*SWEEP, "--format", "json"], self.input.text(protocol, duration))
+
+    def simulation(self) -> float:
+        result = self.sweep(self.correct)
+        return (result.seconds - self.start_up) / 2 * self.events / events(result)
+
+    def measure(self, view: list[str], repeats: int) -> str:
+        ratios = []
+        for _ in range(repeats):
+            result = cost(self.program, view, self.input.text())
+            if result.code != (VIOLATION if self.input.fails else 0):
+                return f"exit code {result.code}, {result.megabytes:5.0f} MB"
+            before, self.seconds = self.seconds, self.simulation()
+            ratios.append(2 * result.seconds / (before + self.seconds))
+        return f"{median(ratios):.1f} times, {result.megabytes:5.0f} MB"
 
 
 def main() -> None:
@@ -142,16 +159,10 @@ def main() -> None:
         views = {name: view for name, view in views.items() if re.search(args.only, f"{one.name} {name}")}
         if not views:
             continue
-        units = [simulation(program, one) for program in programs]
-        print(f"\n{one.name:22}" + "".join(f"{count:>13,} events in {time:.3f} s" for time, count in units))
+        subjects = [Subject(program, one) for program in programs]
+        print(f"\n{one.name:22}" + "".join(f"{it.events:>13,} events in {it.seconds:.3f} s" for it in subjects))
         for name, view in views.items():
-            cells = []
-            for program, (unit, _) in zip(programs, units, strict=True):
-                result = cost(program, view, one.text(), args.repeats)
-                is_done = result.code == (VIOLATION if one.fails else 0)
-                ratio = f"{result.seconds / unit:.1f} times" if is_done else f"exit code {result.code}"
-                cells.append(f"{ratio:>21}, {result.megabytes:5.0f} MB")
-            print(f"  {name:20}" + "".join(cells), flush=True)
+            print(f"  {name:20}" + "".join(f"{it.measure(view, args.repeats):>31}" for it in subjects), flush=True)
 
 
 if __name__ == "__main__":

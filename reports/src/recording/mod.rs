@@ -107,7 +107,7 @@ pub struct Recording {
     /// The events whose details the reader dropped.
     pub(crate) omitted: Omitted,
     /// Those details, if it had room for them and they may still be needed.
-    reserve: Option<Vec<(Place, String)>>,
+    pub(crate) reserve: Option<Vec<(Place, String)>>,
     /// The data that the nodes show.
     pub(crate) data: ClusterData,
     /// The source lines of effects, and the results of inspections.

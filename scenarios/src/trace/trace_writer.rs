@@ -243,7 +243,7 @@ mod tests {
     #[test]
     fn an_inspection_joins_its_event_whether_the_lines_were_held_or_are_traced_again() {
         let (folder, scenario) = (Folder::new("trace-held"), scenario("fake", FAILING));
-        let (path, subject) = (folder.0.join("trace.ndjson"), Subject::own(&scenario));
+        let (path, subject) = (folder.write("trace.ndjson", "old"), Subject::own(&scenario));
         let mut expected = String::new();
         trace(subject, Seed(3), &mut |line| expected += &(line.to_json() + "\n"));
         let expected = expected.replace(r#""t":7000,"state":0"#, r#""t":7000,"state":0,"fields":[["a","1","2"]]"#);
