@@ -29,7 +29,10 @@ pub(crate) use texts::signatures;
 /// The checks whose properties are named by programs and their scenarios.
 const PROGRAM_CHECKS: &[(&str, &str)] = &[
     ("assertion", "programs: the assertions that they report hold (`assertion/ID`)"),
-    ("log", "programs: no log line matches a pattern of `never` in `[program.log]`, and each pattern of `sometimes` has a match (`log/NAME` names the pattern)"),
+    (
+        "log",
+        "programs: no log line matches a pattern of `never` in `[program.log]`, and each pattern of `sometimes` has a match (`log/NAME` names the pattern)",
+    ),
     ("command", "programs: every test command and suite passes (`command/NAME`)"),
     ("race", "programs: two concurrent requests of a suite act as in one of their orders (`race/state`, `race/error`)"),
     ("history", "programs: the history that tests record is valid (`history/MODEL`)"),
