@@ -86,7 +86,11 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
 /// Names the checks of a consensus group that its log patterns do not allow.
 fn add_consensus_gaps(program: &Program, coverage: &mut Coverage) {
     let (checks, has_leader) = (program.consensus_checks(), program.patterns_named("leader").next().is_some());
-    let has_no_state = !program.logs_states() || coverage.milestones.get(STATE.0) == Some(&0);
+    let same_states = "that equal indexes have equal states";
+    if program.logs_states() && coverage.milestones.get(STATE.0) == Some(&0) {
+        let remedy = "some runs had no log line that matches `state`; let the members log their states more often";
+        Remark::new(RemarkClass::Gap, "no-state", same_states, remedy).add_to(coverage);
+    }
     let mut add = |is_missing, kind, reason, missing| {
         if is_missing {
             Remark::new(RemarkClass::Gap, kind, reason, &format!("write `{missing}` in [program.log]"))
@@ -112,7 +116,7 @@ fn add_consensus_gaps(program: &Program, coverage: &mut Coverage) {
         "that members apply the same entries",
         applied,
     );
-    add(has_no_state, "no-state", "that equal indexes have equal states", r"state = '… (?<index>\d+) … (?<hash>\S+)'");
+    add(!program.logs_states(), "no-state", same_states, r"state = '… (?<index>\d+) … (?<hash>\S+)'");
     let no_candidates = |reason, remedy| {
         Remark::new(RemarkClass::Gap, "no-candidates", reason, remedy).with(RemarkEffect::ListedWithoutCandidates)
     };
