@@ -106,7 +106,7 @@ pub(crate) fn downtime_note(figures: &ServiceFigures) -> Option<String> {
         .then(|| "the latencies omit the downtime, unless `clients.rate` is set".to_owned())
 }
 
-/// Returns a caveat if the user asks for the downtime, and far more requests failed than it explains.
+/// Returns a caveat if the downtime is requested, and far more requests failed than it explains.
 fn partial_outage_note(configuration: &Configuration) -> Option<String> {
     let Configuration { figures, bounds, .. } = configuration;
     let heads = figures.columns().map(|column| &column.head);

@@ -5,7 +5,7 @@ use shaketable_sim::base::time::Span;
 use shaketable_verdicts::classes::{Certainty, Classes};
 
 use super::archive::Lineage;
-use super::short_runs::{ShortFaults, ShortRun};
+use super::short_run::{ShortFaults, ShortRun};
 use crate::runtime::races::RaceTrial;
 use crate::runtime::requests::RequestSite;
 use crate::scenario::auto::{Pack, PatternTrial, SiteTrial};

@@ -11,7 +11,8 @@ use shaketable_sim::result::Coverage;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_verdicts::classes::Classes;
 
-use super::short_runs::{ShortRun, ShortRuns};
+use super::short_run::ShortRun;
+use super::short_runs::ShortRuns;
 use super::state::{DueRun, Lane};
 use crate::execution::evidence::Requirements;
 use crate::scenario::{Scenario, Strategy};

@@ -9,15 +9,11 @@
 //! reached share their work equally, and the full runs get a growing share of all.
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::base::rng::Seed;
-use shaketable_sim::base::time::Span;
-use shaketable_verdicts::classes::Classes;
 
 use super::patterns::PatternList;
-use super::scheduling::TURN;
+use super::short_run::{ShortFaults, ShortRun};
 use super::stalls::Stalls;
 use crate::scenario::Scenario;
-use crate::scenario::auto::PatternTrial;
 use crate::sweep::shards::Shard;
 
 const SIZES: usize = Scenario::SHORT_SIZES;
@@ -34,27 +30,6 @@ const GROWTH: u64 = 3;
 /// The full runs first get half of the work, two thirds after this many short runs, and so on.
 const FADING: u64 = 256;
 
-/// Everything that distinguishes one short run. It does not depend on its index in the hunt, so
-/// that a later run can repeat it.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct ShortRun {
-    /// It selects the faults and all choices after the prelude.
-    pub(super) seed: u64,
-    /// The seed of the prelude that it shares, if it may have one.
-    pub(super) prelude: Option<u64>,
-    /// See [`Scenario::short_form`].
-    pub(super) size: usize,
-    pub(super) faults: ShortFaults,
-    /// How long it waits for a recovery; `None` for the full bound.
-    pub(super) wait: Option<Span>,
-}
-
-impl ShortRun {
-    pub(super) fn calm(Seed(seed): Seed) -> ShortRun {
-        ShortRun { seed, prelude: None, size: 0, faults: ShortFaults::None, wait: None }
-    }
-}
-
 /// The number and the cost of some runs.
 #[derive(Clone, Copy, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Work {
@@ -70,14 +45,6 @@ impl Work {
     fn mean(self) -> Option<u64> {
         self.cost.checked_div(self.runs)
     }
-}
-
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) enum ShortFaults {
-    None,
-    Pattern(PatternTrial),
-    /// Those of its seed, without these classes.
-    Random(Vec<Classes>),
 }
 
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -116,10 +83,10 @@ impl ShortRuns {
         is_paid && total.runs >= self.step.saturating_mul(size as u64)
     }
 
-    /// Returns the size of the next turn's short runs, and their number. Runs of one size follow
-    /// each other, because they share a snapshot.
-    pub(super) fn next_turn(&self) -> (usize, usize) {
-        let count = |size: usize| self.sizes[size].runs.clamp(if size == 0 { self.step.max(2) } else { 2 }, TURN);
+    /// Returns the size of the next turn's short runs, and their number up to `most`. Runs of one
+    /// size follow each other, because they share a snapshot.
+    pub(super) fn next_turn(&self, most: u64) -> (usize, usize) {
+        let count = |size: usize| self.sizes[size].runs.clamp(if size == 0 { self.step.max(2) } else { 2 }, most);
         let finish = |&size: &usize| {
             let guess = || self.sizes[size.saturating_sub(1)].mean().unwrap_or(0).saturating_mul(GROWTH);
             let mean = self.sizes[size].mean().unwrap_or_else(guess);
@@ -175,7 +142,7 @@ mod tests {
         let mut short = ShortRuns::new(100);
         while short.total().runs < runs {
             if short.are_due() {
-                let (size, count) = short.next_turn();
+                let (size, count) = short.next_turn(32);
                 short.sizes[size].add(Work { runs: count as u64, cost: count as u64 * costs[size] });
             } else {
                 short.full.add(Work { runs: 1, cost: costs[SIZES] });

@@ -5,42 +5,30 @@
 //! checks have a share of the work. A suspect that resembles a confirmed stall gets a smaller one.
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports::{ListProgress, visible};
-use shaketable_sim::base::time::{Instant, Span};
+use shaketable_reports::ListProgress;
+use shaketable_sim::base::time::Span;
 use shaketable_sim::check::Verdict;
-use shaketable_sim::protocol::AnyService;
-use shaketable_sim::result::Run;
 use shaketable_verdicts::classes::Classes;
-use shaketable_verdicts::trials::Observation;
 
-use super::origin::RunOrigin;
 use super::patterns::label;
-use super::prepared::{Finished, PreparedRun};
-use super::short_runs::{ShortFaults, ShortRun};
-use super::{Event, Hunt, scheduling};
-use crate::execution::runner::Runner;
-use crate::runtime::Cancelled;
-use crate::runtime::fault_classes::classes_in;
+use super::short_run::{ShortFaults, ShortRun};
 use crate::scenario::Scenario;
 
 /// The checks of new stalls may cost this much more than the search, which is a few CPU seconds.
 const ADVANCE: u64 = 100_000;
 
-/// A confirmed stall is executed this often: to check it, to describe it, and to replay its case.
-const EXECUTIONS: u64 = 3;
-
 /// The search costs at least this many times as much as the checks of familiar stalls.
 const SEARCH_SHARE: u64 = 8;
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-struct Suspect {
+pub(super) struct Suspect {
     /// The run with the full bound.
-    run: ShortRun,
+    pub(super) run: ShortRun,
     /// The violated property, if it has one.
-    signature: Option<String>,
-    classes: Classes,
+    pub(super) signature: Option<String>,
+    pub(super) classes: Classes,
     /// The estimated cost of its check.
-    cost: u64,
+    pub(super) cost: u64,
 }
 
 impl Suspect {
@@ -65,6 +53,13 @@ impl Stalls {
     /// Returns the suspects that resemble no confirmed stall.
     fn unfamiliar(&self) -> impl Iterator<Item = &Suspect> {
         self.suspects.iter().filter(|suspect| !self.confirmed.iter().any(|known| suspect.is_like(known)))
+    }
+
+    /// Keeps a suspect for a check. Returns whether it resembles no earlier one.
+    pub(super) fn add(&mut self, suspect: Suspect) -> bool {
+        let is_new = !self.suspects.iter().chain(&self.confirmed).any(|known| suspect.is_like(known));
+        self.suspects.push(suspect);
+        is_new
     }
 
     /// Returns the next check, if the search so far has paid for it.
@@ -128,7 +123,7 @@ impl Stalls {
     }
 }
 
-fn describe(scenario: &Scenario, run: &ShortRun) -> String {
+pub(super) fn describe(scenario: &Scenario, run: &ShortRun) -> String {
     match &run.faults {
         ShortFaults::None => "the run without faults".to_owned(),
         ShortFaults::Pattern(trial) => format!("a short run with the pattern `{}`", label(scenario, trial)),
@@ -136,103 +131,9 @@ fn describe(scenario: &Scenario, run: &ShortRun) -> String {
     }
 }
 
-fn story(run: &Run<AnyService>) -> String {
-    match &run.verdict {
-        Verdict::Violation(violation) => violation.story.join("\n"),
-        Verdict::Inconclusive(indecision) => indecision.why.clone(),
-        verdict => verdict.to_string(),
-    }
-}
-
-impl PreparedRun<'_> {
-    /// Returns whether a run with a short wait has used all of it, and has not passed.
-    pub(super) fn has_stalled(&self, run: &Run<AnyService>) -> bool {
-        let plan = &self.scenario.plan;
-        let deadline = plan.heal.zip(plan.extend_to()).map_or(Instant::MAX, |(heal, wait)| heal.at + wait);
-        self.full_wait.is_some() && run.verdict != Verdict::Pass && run.end >= deadline
-    }
-
-    /// Says what a stalled run without faults is waiting for, and quotes the logs.
-    pub(super) fn describe_calm_stall(&self, run: &Run<AnyService>) -> String {
-        let story = story(run);
-        let (wait, full) = self.waits();
-        let lines = story.lines().filter(|line| !line.is_empty()).map(|line| format!("\n  {}", visible(line)));
-        format!(
-            "the run without faults has spent its budget of {wait} for a recovery:{}\n\
-             this is a failure only if it lasts for the full bound of {full}",
-            String::from_iter(lines)
-        )
-    }
-
-    /// Returns its short wait and its full bound.
-    fn waits(&self) -> (Span, Span) {
-        (self.scenario.plan.extend_to().unwrap_or_default(), self.full_wait.unwrap_or_default())
-    }
-}
-
-impl<'a> Hunt<'a> {
-    /// Repeats a run with the full bound, unless it has passed or has a failure whose case stays.
-    /// A case with a short wait would report a slow recovery of the corrected program.
-    pub(super) fn with_verdict_of_full_bound(
-        &self,
-        runner: Runner<'_>,
-        one: PreparedRun<'a>,
-        finished: Finished,
-    ) -> Result<(PreparedRun<'a>, Finished), Cancelled> {
-        let attempt = &finished.attempt;
-        if one.full_wait.is_none() || attempt.run.verdict == Verdict::Pass || self.is_settled(&one, attempt) {
-            return Ok((one, finished));
-        }
-        // A failure that was found in time must not be lost to the deadline.
-        let runner = if attempt.failure().is_some() { runner.until_interrupt() } else { runner };
-        let one = one.with_full_wait();
-        let mut again = one.attempt(runner)?;
-        again.busy += finished.busy;
-        again.diagnosis.cost += finished.diagnosis.cost;
-        Ok((one, again))
-    }
-
-    /// Counts a short run that has stalled as one without a result, and keeps it for a check.
-    pub(super) fn suspect_stall(&mut self, one: &PreparedRun<'_>, finished: &Finished) {
-        let (run, cost, lane) = (&finished.attempt.run, finished.diagnosis.cost, &mut self.state.lanes[one.lane]);
-        let clock = &mut self.clocks[one.lane];
-        (clock.runs, clock.busy) = (clock.runs + 1, clock.busy + finished.busy);
-        lane.runs += 1;
-        lane.system.add(one.scenario.runtime.identity());
-        lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());
-        lane.charge += scheduling::charge(run.coverage.events, None);
-        self.state.search_cost += cost;
-
-        let (RunOrigin::Short(planned), Some(short)) = (&one.origin, &mut lane.short) else { return };
-        short.count(planned, cost);
-        if let ShortFaults::Pattern(trial) = &planned.faults {
-            short.patterns.record_alone(trial, Observation::Undecided);
-        }
-        let (_, full) = one.waits();
-        let millis = |span: Span| (span.as_nanos() / 1_000_000).max(1);
-        let rest = run.coverage.events.saturating_mul(millis(full));
-        let suspect = Suspect {
-            run: ShortRun { wait: None, ..planned.clone() },
-            signature: finished.attempt.failure().map(|failure| failure.signature),
-            classes: classes_in(run),
-            cost: cost.saturating_add(rest / millis(run.end.since(Instant::ZERO))).saturating_mul(EXECUTIONS),
-        };
-        let stalls = &mut short.stalls;
-        let is_news = !stalls.suspects.iter().chain(&stalls.confirmed).any(|known| suspect.is_like(known));
-        if is_news && planned.faults != ShortFaults::None {
-            let name = describe(&one.scenario, planned);
-            let symptom = story(run).lines().next().map(visible).unwrap_or_default();
-            let text = format!(
-                "suspected stall in {name}:\n  {symptom}\nthis is a failure only if it lasts for the full bound of {full}"
-            );
-            (self.watch)(Event::Phase(&text));
-        }
-        stalls.suspects.push(suspect);
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use shaketable_sim::base::time::Instant;
     use shaketable_sim::check::Violation;
 
     use super::*;

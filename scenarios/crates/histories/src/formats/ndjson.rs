@@ -50,7 +50,7 @@ pub(crate) struct Ndjson<'a> {
     objects: Box<dyn Records + 'a>,
     fast: FastPath,
     begun: bool,
-    /// In a trace: the id and name of the operation that each client waits for. `None` for a history.
+    /// In a trace, the id and name of each client's open operation. `None` for a history.
     trace: Option<Map<String, (String, String)>>,
     /// In a trace: whether the operations belong to a user's own service. The header names the
     /// service then.

@@ -13,7 +13,8 @@ use crate::search::hunt::calm_run::{add_setup_remark, full_calm_run};
 use crate::search::hunt::origin::RunOrigin;
 use crate::search::hunt::patterns::label;
 use crate::search::hunt::scheduling::TURN;
-use crate::search::hunt::short_runs::{ShortFaults, ShortRun, ShortRuns};
+use crate::search::hunt::short_run::{ShortFaults, ShortRun};
+use crate::search::hunt::short_runs::ShortRuns;
 use crate::search::hunt::state::Lane;
 use crate::search::hunt::trial_result::is_postponed;
 
@@ -39,7 +40,7 @@ impl Source for Short {
     fn extend(&self, sources: &Sources<'_>, lane: &Lane, turn: &mut Vec<RunOrigin>, most: usize) {
         let Some(short @ ShortRuns { patterns, .. }) = &lane.short else { return };
         turn.extend(short.due_stall().cloned().map(RunOrigin::Short));
-        let (failing, (size, count)) = (lane.classes.failing(), short.next_turn());
+        let (failing, (size, count)) = (lane.classes.failing(), short.next_turn(TURN));
         let wait = Some(short.stalls.wait(sources.hunted.usual_wait()));
         let seed_at = |index: u64| sources.seed(sources.shard.interleaved(index, TURN)).0;
         // The sizes differ in their preludes, and a seed keeps the snapshot of only one.
