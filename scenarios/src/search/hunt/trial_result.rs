@@ -43,8 +43,7 @@ impl TrialRun<'_> {
         let is_complete = evidence.final_checks_completed >= evidence.has_final_checks;
         match &self.run.verdict {
             Verdict::Violation(violation) if violation.signature() == TO_REVIEW => Some(Observation::Saved),
-            Verdict::Violation(violation) if ignored.contains(&violation.signature()) => Some(Observation::Undecided),
-            Verdict::Violation(_) => Some(Observation::Failed),
+            Verdict::Violation(violation) if !ignored.contains(&violation.signature()) => Some(Observation::Failed),
             _ if self.known_failures.iter().any(|property| !ignored.contains(property)) => Some(Observation::Failed),
             Verdict::Pass if is_complete => None,
             _ => Some(Observation::Undecided),
