@@ -189,7 +189,7 @@ fn a_stall_of_a_short_run_is_saved_with_the_full_bound() {
 #[test]
 fn a_slow_recovery_is_suspected_and_then_cleared() {
     let project = busy_store("slow", "[ -e /data/started ] && sleep 20", "");
-    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=1"], 3);
+    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=1"], 4);
     assert_has(&text, &["within the recovery bound of 8s", "suspected a stall in a short run with the pattern"]);
     let text = project.expect(&["hunt", "s.toml", "--runs=2"], 3);
     assert!(!text.contains("a stall in"), "{text}");

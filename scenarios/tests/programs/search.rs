@@ -52,8 +52,11 @@ pub(super) fn generated(project: &Project, scenario: &str, strategy: &str, seeds
 fn a_new_failure_takes_two_executions_and_a_known_one_takes_one() {
     let project = Project::new("store", "executions");
     file(&project.0, "s.toml", &forgetful().replace("count = 2", "count = 2\nreads = 0\nkeys = 30"));
-    // The hunt also runs once without faults.
-    assert_eq!(hunt(&project, &["--strategy=file", "--runs=3", "--out=out"], 1)["speed"]["executions"], 5);
+    // The hunt also runs twice without faults: with a short wait, and to remove the fault.
+    let speed = hunt(&project, &["--strategy=file", "--runs=3", "--out=out"], 1)["speed"].take();
+    let counts = ["run", "confirmation", "setup", "removal"].map(|purpose| &speed["executions-by-purpose"][purpose]);
+    assert_eq!(counts, [3, 1, 1, 1]);
+    assert_eq!(speed["executions"], 6);
     let mut files = fs::read_dir(project.0.join("out")).expect("a directory").flatten().map(|entry| entry.path());
     let page = files.find(|path| path.extension().is_some_and(|end| end == "html")).expect("a page");
     let case = page.with_extension("toml");
