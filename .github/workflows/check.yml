@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       # The API guard reads rustdoc's JSON, whose format changes between releases of Rust.
-      - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal --component clippy,rustfmt && rustup default 1.100
       - run: sudo apparmor_parser --replace docs/examples/shaketable.apparmor
       - run: make --keep-going check
   # The README's two commands, with the newest Rust and each host's C compiler.

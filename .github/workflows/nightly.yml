@@ -12,7 +12,7 @@ jobs:
     timeout-minutes: 240
     # The steps install Debian's servers as root, and need ptrace and namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
       # Podman cannot keep its overlays on that of the container.
       volumes: ["/tmp"]
@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/install curl postgresql procps python3-pip python3-venv
       # Other tools of these steps need user namespaces too, which Shaketable's profile does not give them.

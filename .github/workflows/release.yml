@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - run: sudo apparmor_parser --replace docs/examples/shaketable.apparmor
       - run: make dist-test
       - uses: actions/upload-artifact@v7
