@@ -214,6 +214,14 @@ fn a_stalled_run_without_faults_shows_its_logs_and_the_search_continues() {
 }
 
 #[test]
+fn a_flood_without_faults_spends_its_budget_of_events_and_is_no_failure() {
+    let flood = "/usr/bin/python3 -Sc 'import time\nwhile True: time.sleep(1e-4)' &\necho gossiping";
+    let text = busy_store("flood", flood, "").expect(&["hunt", "s.toml", "--from=0", "--runs=1", "--nodes=3"], 4);
+    assert_has(&text, &["has spent its budget of events after", "the log of n1 ends with: gossiping", "is no failure"]);
+    assert_has(&text, &["suspected a stall in the run without faults"]);
+}
+
+#[test]
 fn short_runs_find_the_same_with_any_jobs_and_interruptions() {
     let prologue = "[ -e /data/again ] && exec sleep infinity\n[ -e /data/started ] && : >/data/again";
     let project = busy_store("jobs", prologue, "");

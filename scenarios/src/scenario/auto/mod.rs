@@ -42,7 +42,7 @@ use schedule::Schedule;
 
 pub(crate) use disruption::PAIRED_FAULTS;
 pub(crate) use programs::{BRANCHES, BranchPoint, OPERATOR_COMMAND, PROGRAM_MECHANISMS};
-pub(crate) use programs::{Pack, PatternTrial, Profile, SiteAim, SiteFault, SiteTrial, Slot};
+pub(crate) use programs::{FullLimits, Load, Pack, PatternTrial, Profile, SiteAim, SiteFault, SiteTrial, Slot};
 pub(crate) use setup::smallest_cluster;
 
 /// The mechanisms that shape a run, each with the percentage of seeds that use it.

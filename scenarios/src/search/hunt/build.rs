@@ -3,7 +3,7 @@
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::sorted::Set;
 
-use super::calm_run::calm_run;
+use super::calm_run::first_run;
 use crate::scenario::Scenario;
 use crate::sweep::shards::{Executable, Probe, probes};
 
@@ -26,11 +26,8 @@ impl Build<'_> {
     /// which the hunt needs in any case.
     pub(super) fn probes(self, base: u64) -> Vec<Probe> {
         let mut known = Set::new();
-        let probe = |scenario: &Scenario| match calm_run(scenario, base, self.is_guided) {
-            Some((mut calm, seed)) => {
-                calm.limit_wait(Scenario::CALM_WAIT);
-                vec![Probe::of_calm_run(scenario, &calm, seed)]
-            }
+        let probe = |scenario: &Scenario| match first_run(scenario, base, self.is_guided) {
+            Some((calm, seed)) => vec![Probe::of_calm_run(scenario, &calm, seed)],
             None => probes([(scenario, scenario.seeds.start)].into_iter()),
         };
         self.scenarios.iter().filter(|scenario| known.insert(scenario.protocol.name)).flat_map(probe).collect()

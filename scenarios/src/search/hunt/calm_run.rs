@@ -2,7 +2,8 @@
 //! A guided hunt also plans its list of patterns and crash sites from this run, even if it fails.
 //!
 //! With clients, the run has a budget for its recovery. If it spends that, the hunt says what it is
-//! waiting for. If the hunt has short runs, this is one of them, and the full one follows later.
+//! waiting for. If the hunt has short runs, this is one of them, with their budget of events. The
+//! full one then follows later.
 
 use std::borrow::Cow;
 
@@ -33,7 +34,7 @@ use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::requests::RequestReport;
-use crate::scenario::auto::Profile;
+use crate::scenario::auto::{Load, Profile};
 use crate::scenario::{Expected, Scenario, Strategy};
 
 /// An exit in this many different start-ups is not a race, which would deserve a case.
@@ -52,9 +53,15 @@ fn saving(hunted: &Scenario, is_guided: bool) -> Option<u64> {
     (is_guided && hunted.runtime.checks_setup() && expects_pass(hunted)).then(|| hunted.saving_of_short_runs())?
 }
 
-/// Returns the run without faults with which a hunt from this seed begins, if it has one. It has
-/// the full recovery bound.
-pub(super) fn calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<(Scenario, Seed)> {
+/// Returns the run without faults with which a hunt from this seed begins, within its budget.
+pub(super) fn first_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<(Scenario, Seed)> {
+    let (mut run, seed) = calm_run(hunted, base, is_guided)?;
+    run.lower_limits(Scenario::CALM_WAIT, saving(hunted, is_guided).map(|_| Load::UNMEASURED));
+    Some((run, seed))
+}
+
+/// Returns that run with its full limits.
+fn calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<(Scenario, Seed)> {
     match saving(hunted, is_guided) {
         Some(_) => Some((hunted.short_calm_run(), list_seed(base))),
         None => full_calm_run(hunted, base, is_guided),
@@ -115,7 +122,7 @@ impl<'a> Hunt<'a> {
             origin,
             scenario: Cow::Owned(scenario),
             is_altered: true,
-            full_wait: None,
+            full_limits: None,
             seed,
             purpose: Purpose::Setup,
             repeat: Repeat::Never,
@@ -133,7 +140,7 @@ impl<'a> Hunt<'a> {
             }
             let mut saving = saving(hunted, self.options.is_guided);
             let Some(mut one) = self.within_budget(runner, lane, saving.is_some())? else { continue };
-            if saving.is_some() && one.full_wait.is_none() && lacks_verdict(runner, &one)? {
+            if saving.is_some() && one.full_limits.is_none() && lacks_verdict(runner, &one)? {
                 // A short run may end before the system has shown what the scenario requires.
                 (saving, one) = (None, self.within_budget(runner, lane, false)?.unwrap_or(one));
             }
@@ -159,7 +166,7 @@ impl<'a> Hunt<'a> {
     ) -> Result<Option<PreparedRun<'a>>, Cancelled> {
         let Some(one) = self.calm_run(lane, is_short) else { return Ok(None) };
         let one = one.waiting(Scenario::CALM_WAIT);
-        if one.full_wait.is_none() {
+        if one.full_limits.is_none() {
             return Ok(Some(one));
         }
         let run = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
@@ -167,7 +174,7 @@ impl<'a> Hunt<'a> {
         if has_stalled {
             (self.watch)(Event::Phase(&one.describe_calm_stall(&run)));
         }
-        Ok(Some(if run.verdict == Verdict::Pass || (has_stalled && is_short) { one } else { one.with_full_wait() }))
+        Ok(Some(if run.verdict == Verdict::Pass || (has_stalled && is_short) { one } else { one.with_full_limits() }))
     }
 
     /// Plans the patterns and the pass over the crash sites. If the run without faults has failed,
@@ -204,6 +211,7 @@ impl<'a> Hunt<'a> {
         let (events, duration) = (run.coverage.events, run.end.since(Instant::ZERO));
         let profile = Profile { events, duration, writers, latencies: latencies.collect() };
         if let Some(short) = state.short.as_mut().filter(|_| is_short) {
+            short.calm_rate = events.saturating_mul(1_000) / (duration.as_nanos() / 1_000_000).max(1);
             let scenario = hunted.short_form(0);
             short.patterns = PatternList::new(&scenario, &run, &profile, known).brief(&scenario);
             return Ok(());

@@ -76,7 +76,7 @@ impl<'a> Hunt<'a> {
         let (scenario, _) =
             one.source.make(&self.sources[one.lane], &self.state.lanes[one.lane], one.place, &one.origin);
         let enabled = PreparedRun { scenario, purpose: Purpose::Continuation, repeat: Repeat::Never, ..one.clone() };
-        Some(enabled.with_full_wait().disabling(&known))
+        Some(enabled.with_full_limits().disabling(&known))
     }
 
     /// Returns the index of the finding that stands for a disabled failure in a run.

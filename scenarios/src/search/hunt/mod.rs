@@ -376,9 +376,9 @@ impl<'a> Hunt<'a> {
         };
         let purpose = Purpose::Run;
         let wait = origin.short_wait();
-        let (is_altered, full_wait) = (false, None);
+        let (is_altered, full_limits) = (false, None);
         let run =
-            PreparedRun { lane, place, origin, source, scenario, is_altered, full_wait, seed, purpose, repeat, bug };
+            PreparedRun { lane, place, origin, source, scenario, is_altered, full_limits, seed, purpose, repeat, bug };
         wait.into_iter().fold(run, PreparedRun::waiting).disabling(&self.known_failures(lane, place))
     }
 }

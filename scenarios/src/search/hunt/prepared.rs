@@ -16,6 +16,7 @@ use crate::execution::runner::Runner;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
+use crate::scenario::auto::FullLimits;
 
 /// A run to be done.
 #[derive(Clone)]
@@ -30,8 +31,8 @@ pub(super) struct PreparedRun<'a> {
     pub(super) scenario: Cow<'a, Scenario>,
     /// Whether it differs from the run of its origin: it disables known failures, or has no faults.
     pub(super) is_altered: bool,
-    /// The recovery bound of its origin, if `scenario` has a shorter one.
-    pub(super) full_wait: Option<Span>,
+    /// The limits of its origin, if `scenario` has lower ones.
+    pub(super) full_limits: Option<FullLimits>,
     /// The seed.
     pub(super) seed: Seed,
     pub(super) purpose: Purpose,
@@ -74,14 +75,15 @@ impl<'a> PreparedRun<'a> {
 
     /// Returns the run with at most this wait for a recovery, if its scenario allows that.
     pub(super) fn waiting(mut self, wait: Span) -> PreparedRun<'a> {
-        self.full_wait = self.scenario.to_mut().limit_wait(wait);
+        let load = if let RunOrigin::Short(run) = &self.origin { Some(run.load) } else { None };
+        self.full_limits = self.scenario.to_mut().lower_limits(wait, load);
         self
     }
 
-    /// Returns the run with its full recovery bound.
-    pub(super) fn with_full_wait(mut self) -> PreparedRun<'a> {
-        if let Some(bound) = self.full_wait.take() {
-            self.scenario.to_mut().plan.set_extend_to(Some(bound));
+    /// Returns the run with its full recovery bound and limit on events.
+    pub(super) fn with_full_limits(mut self) -> PreparedRun<'a> {
+        if let Some(full) = self.full_limits.take() {
+            self.scenario.to_mut().restore_limits(full);
         }
         if let RunOrigin::Short(run) = &mut self.origin {
             run.wait = None;

@@ -5,7 +5,7 @@ use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::Span;
 use shaketable_verdicts::classes::Classes;
 
-use crate::scenario::auto::PatternTrial;
+use crate::scenario::auto::{Load, PatternTrial};
 
 /// Everything that distinguishes one short run. It does not depend on its index in the hunt, so
 /// that a later run can repeat it.
@@ -15,8 +15,7 @@ pub(crate) struct ShortRun {
     pub(super) seed: u64,
     /// The seed of the prelude that it shares, if it may have one.
     pub(super) prelude: Option<u64>,
-    /// See [`Scenario::short_form`](crate::scenario::Scenario::short_form).
-    pub(super) size: usize,
+    pub(super) load: Load,
     pub(super) faults: ShortFaults,
     /// How long it waits for a recovery; `None` for the full bound.
     pub(super) wait: Option<Span>,
@@ -24,7 +23,7 @@ pub(crate) struct ShortRun {
 
 impl ShortRun {
     pub(super) fn calm(Seed(seed): Seed) -> ShortRun {
-        ShortRun { seed, prelude: None, size: 0, faults: ShortFaults::None, wait: None }
+        ShortRun { seed, prelude: None, load: Load::UNMEASURED, faults: ShortFaults::None, wait: None }
     }
 }
 

@@ -55,6 +55,8 @@ pub(super) struct ShortRuns {
     sizes: [Work; SIZES],
     /// The number of those with random faults.
     pub(super) random_runs: u64,
+    /// The events per second of the short run without faults.
+    pub(super) calm_rate: u64,
     /// The fewest runs between two steps.
     step: u64,
     /// The full runs. Only their cost includes the one without faults.
@@ -117,7 +119,7 @@ impl ShortRuns {
 
     /// Counts a short run that has checked no stall.
     pub(super) fn count(&mut self, run: &ShortRun, cost: u64) {
-        self.sizes[run.size.min(SIZES - 1)].add(Work { runs: 1, cost });
+        self.sizes[run.load.size.min(SIZES - 1)].add(Work { runs: 1, cost });
         self.random_runs = self.random_runs.saturating_add(matches!(run.faults, ShortFaults::Random(_)).into());
     }
 
@@ -127,7 +129,7 @@ impl ShortRuns {
         self.stalls.merge(other.stalls);
         self.sizes.iter_mut().zip(other.sizes).for_each(|(own, more)| own.add(more));
         self.random_runs = self.random_runs.saturating_add(other.random_runs);
-        self.step = self.step.max(other.step);
+        (self.step, self.calm_rate) = (self.step.max(other.step), self.calm_rate.max(other.calm_rate));
         self.full.add(other.full);
         self.is_listed |= other.is_listed;
     }

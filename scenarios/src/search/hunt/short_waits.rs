@@ -1,8 +1,8 @@
-//! Handles the result of a run that waits less than its full bound for a recovery.
+//! Handles the result of a run whose recovery bound and limit on events are lower than usual.
 
 use shaketable_reports::visible;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::check::Verdict;
+use shaketable_sim::check::{Abort, Verdict};
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_verdicts::trials::Observation;
@@ -27,29 +27,51 @@ fn story(run: &Run<AnyService>) -> String {
     }
 }
 
+fn millis(span: Span) -> u64 {
+    (span.as_nanos() / 1_000_000).max(1)
+}
+
 impl PreparedRun<'_> {
-    /// Returns whether a run with a short wait has used all of it, and has not passed.
+    /// Returns whether a run with lower limits has reached one of them, and has not passed.
     pub(super) fn has_stalled(&self, run: &Run<AnyService>) -> bool {
         let plan = &self.scenario.plan;
         let deadline = plan.heal.zip(plan.extend_to()).map_or(Instant::MAX, |(heal, wait)| heal.at + wait);
-        self.full_wait.is_some() && run.verdict != Verdict::Pass && run.end >= deadline
+        self.has_spent_events(run)
+            || (self.full_limits.is_some() && run.verdict != Verdict::Pass && run.end >= deadline)
     }
 
-    /// Says what a stalled run without faults is waiting for, and quotes the logs.
+    fn has_spent_events(&self, run: &Run<AnyService>) -> bool {
+        let is_lowered = self.full_limits.is_some_and(|full| full.events > self.scenario.plan.limits.events);
+        is_lowered && run.verdict.abort() == Some(Abort::EventLimit)
+    }
+
+    /// Says what a stalled run without faults is doing, and quotes the logs.
     pub(super) fn describe_calm_stall(&self, run: &Run<AnyService>) -> String {
+        let budget = match self.has_spent_events(run) {
+            true => format!("events after {}", Span::millis(millis(run.end.since(Instant::ZERO)))),
+            false => format!("{} for a recovery", self.scenario.plan.extend_to().unwrap_or_default()),
+        };
         let story = story(run);
-        let (wait, full) = self.waits();
         let lines = story.lines().filter(|line| !line.is_empty()).map(|line| format!("\n  {}", visible(line)));
         format!(
-            "the run without faults has spent its budget of {wait} for a recovery:{}\n\
-             this is a failure only if it lasts for the full bound of {full}",
-            String::from_iter(lines)
+            "the run without faults has spent its budget of {budget}:{}\n{}",
+            String::from_iter(lines),
+            self.caveat(run)
         )
     }
 
-    /// Returns its short wait and its full bound.
-    fn waits(&self) -> (Span, Span) {
-        (self.scenario.plan.extend_to().unwrap_or_default(), self.full_wait.unwrap_or_default())
+    /// Says that a stall is no failure yet.
+    fn caveat(&self, run: &Run<AnyService>) -> String {
+        match self.has_spent_events(run) {
+            true => {
+                "this is no failure; the hunt will repeat the run without that limit, which may take long".to_owned()
+            }
+            false => format!("this is a failure only if it lasts for the full bound of {}", self.full_wait()),
+        }
+    }
+
+    fn full_wait(&self) -> Span {
+        self.full_limits.map_or(Span::ZERO, |full| full.wait)
     }
 }
 
@@ -63,12 +85,12 @@ impl<'a> Hunt<'a> {
         finished: Finished,
     ) -> Result<(PreparedRun<'a>, Finished), Cancelled> {
         let attempt = &finished.attempt;
-        if one.full_wait.is_none() || attempt.run.verdict == Verdict::Pass || self.is_settled(&one, attempt) {
+        if one.full_limits.is_none() || attempt.run.verdict == Verdict::Pass || self.is_settled(&one, attempt) {
             return Ok((one, finished));
         }
         // A failure that was found in time must not be lost to the deadline.
         let runner = if attempt.failure().is_some() { runner.until_interrupt() } else { runner };
-        let one = one.with_full_wait();
+        let one = one.with_full_limits();
         let mut again = one.attempt(runner)?;
         again.busy += finished.busy;
         again.diagnosis.cost += finished.diagnosis.cost;
@@ -91,9 +113,9 @@ impl<'a> Hunt<'a> {
         if let ShortFaults::Pattern(trial) = &planned.faults {
             short.patterns.record_alone(trial, Observation::Undecided);
         }
-        let (_, full) = one.waits();
-        let millis = |span: Span| (span.as_nanos() / 1_000_000).max(1);
-        let rest = run.coverage.events.saturating_mul(millis(full));
+        // A run that is merely busy will probably end as planned.
+        let length = if one.has_spent_events(run) { one.scenario.plan.duration } else { one.full_wait() };
+        let rest = run.coverage.events.saturating_mul(millis(length));
         let suspect = Suspect {
             run: ShortRun { wait: None, ..planned.clone() },
             signature: finished.attempt.failure().map(|failure| failure.signature),
@@ -103,9 +125,7 @@ impl<'a> Hunt<'a> {
         if short.stalls.add(suspect) && planned.faults != ShortFaults::None {
             let name = describe(&one.scenario, planned);
             let symptom = story(run).lines().next().map(visible).unwrap_or_default();
-            let text = format!(
-                "suspected stall in {name}:\n  {symptom}\nthis is a failure only if it lasts for the full bound of {full}"
-            );
+            let text = format!("suspected stall in {name}:\n  {symptom}\n{}", one.caveat(run));
             (self.watch)(Event::Phase(&text));
         }
     }

@@ -137,9 +137,16 @@ mod tests {
     use shaketable_sim::check::Violation;
 
     use super::*;
+    use crate::scenario::auto::Load;
 
     fn suspect(seed: u64, classes: Classes, cost: u64) -> Suspect {
-        let run = ShortRun { seed, prelude: None, size: 0, faults: ShortFaults::Random(Vec::new()), wait: None };
+        let run = ShortRun {
+            seed,
+            prelude: None,
+            load: Load::UNMEASURED,
+            faults: ShortFaults::Random(Vec::new()),
+            wait: None,
+        };
         Suspect { run, signature: Some("liveness/service".to_owned()), classes, cost }
     }
 

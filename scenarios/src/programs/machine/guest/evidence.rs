@@ -3,7 +3,7 @@
 use shaketable_guest::Crash;
 use shaketable_sim::base::id::ClientId;
 use shaketable_sim::base::time::Instant;
-use shaketable_sim::check::Verdict;
+use shaketable_sim::check::{Abort, Verdict};
 use shaketable_sim::node::hosted::FinalState;
 use shaketable_sim::result::Symptom;
 
@@ -47,11 +47,16 @@ impl Cluster {
     }
 
     fn add_logs(&self, verdict: &mut Verdict) {
-        if let Verdict::Violation(violation) = verdict
-            && violation.check == "liveness"
-            && self.peers.borrow().disruptions == 0
-        {
-            violation.story.extend(self.evidence.borrow().tails.describe());
+        if self.peers.borrow().disruptions > 0 {
+            return;
+        }
+        let tails = || self.evidence.borrow().tails.describe();
+        match verdict {
+            Verdict::Violation(violation) if violation.check == "liveness" => violation.story.extend(tails()),
+            Verdict::Inconclusive(indecision) if indecision.abort == Some(Abort::EventLimit) => {
+                indecision.why.extend(tails().iter().map(|line| format!("\n{line}")));
+            }
+            _ => {}
         }
     }
 

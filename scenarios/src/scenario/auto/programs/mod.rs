@@ -52,6 +52,7 @@ use builder::Builder;
 pub(crate) use branches::BranchPoint;
 pub(crate) use packs::{Pack, SiteAim, Slot};
 pub(crate) use patterns::{PatternTrial, Profile};
+pub(crate) use short_runs::{FullLimits, Load};
 pub(crate) use trials::{OPERATOR_COMMAND, SiteFault, SiteTrial};
 
 const OUTAGES: &str = "outages";

@@ -6,6 +6,7 @@
 //! The start of a run can cost more than all the rest, while interpreters load and compilers warm
 //! up. Short runs therefore have their first seconds in common, and continue from a snapshot.
 
+use serde::{Deserialize, Serialize};
 use shaketable_sim::base::rng::{Delay, Seed};
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::faults::Start;
@@ -65,6 +66,43 @@ const LEAST_SAVING: u64 = 5;
 
 /// The shortest wait for a recovery. It covers a few retransmissions of TCP.
 const SHORTEST_WAIT: Span = Span::secs(8);
+
+/// The smallest short runs may have this many times the events per second of the one without
+/// faults, and some more for restarts. Each larger size multiplies their budget by the same factor.
+/// Nodes that flood each other would otherwise hold up the hunt for minutes.
+const HEADROOM: u64 = 3;
+const SPARE_EVENTS: u64 = 2_000;
+
+/// The load from which the budget of a short run derives.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Load {
+    /// See [`Scenario::short_form`].
+    pub(crate) size: usize,
+    /// The events per second of the short run without faults.
+    pub(crate) rate: u64,
+}
+
+impl Load {
+    /// The assumption for that run itself.
+    pub(crate) const UNMEASURED: Load = Load { size: 0, rate: 500 };
+
+    fn budget(self, length: Span) -> u64 {
+        let smallest = self.rate.saturating_mul(HEADROOM * whole_seconds(length)).saturating_add(SPARE_EVENTS);
+        smallest.saturating_mul(HEADROOM.saturating_pow(self.size as u32))
+    }
+}
+
+/// The limits of a run before a hunt has lowered them.
+#[derive(Clone, Copy)]
+pub(crate) struct FullLimits {
+    /// The recovery bound.
+    pub(crate) wait: Span,
+    pub(crate) events: u64,
+}
+
+fn whole_seconds(span: Span) -> u64 {
+    span.as_nanos().div_ceil(Span::secs(1).as_nanos())
+}
 
 impl Scenario {
     /// The number of sizes of short runs. The smallest is 0.
@@ -174,16 +212,26 @@ impl Scenario {
 
     /// Returns the time after which a cluster that has not recovered has probably stalled.
     pub(crate) fn usual_wait(&self) -> Span {
-        self.failover_time().unwrap_or_default().times(ELECTIONS).max(SHORTEST_WAIT)
+        Span::secs(whole_seconds(self.failover_time().unwrap_or_default().times(ELECTIONS))).max(SHORTEST_WAIT)
     }
 
-    /// Shortens a default recovery bound. Returns the full one, if it is longer. Test commands
-    /// keep theirs, because it is also their deadline.
-    pub(crate) fn limit_wait(&mut self, wait: Span) -> Option<Span> {
+    /// Shortens a default recovery bound, and limits the events of a short run by its load. Returns
+    /// the full limits, if they are higher. Test commands keep their bound, which is a deadline.
+    pub(crate) fn lower_limits(&mut self, wait: Span, load: Option<Load>) -> Option<FullLimits> {
         let is_stated = ["heal.within", "heal.extend-to"].iter().any(|key| self.freedom.states(key));
         let is_open = !is_stated && self.runtime.driver() == Driver::Clients;
         let full = self.plan.extend_to().filter(|full| is_open && *full > wait)?;
         self.plan.set_extend_to(Some(wait));
-        Some(full)
+        let events = self.plan.limits.events;
+        if let Some(load) = load.filter(|_| !self.freedom.states("limits.events")) {
+            // The headroom covers a longer wait.
+            self.plan.limits.events = events.min(load.budget(self.plan.duration + SHORTEST_WAIT));
+        }
+        Some(FullLimits { wait: full, events })
+    }
+
+    pub(crate) fn restore_limits(&mut self, full: FullLimits) {
+        self.plan.set_extend_to(Some(full.wait));
+        self.plan.limits.events = full.events;
     }
 }

@@ -9,6 +9,7 @@ use super::fresh::{Fresh, WHOLE_INTERVAL};
 use super::{BLOCK, Counted, Source, Sources, list_seed};
 use crate::runtime::fault_classes::class_of;
 use crate::scenario::Scenario;
+use crate::scenario::auto::Load;
 use crate::search::hunt::calm_run::{add_setup_remark, full_calm_run};
 use crate::search::hunt::origin::RunOrigin;
 use crate::search::hunt::patterns::label;
@@ -42,6 +43,7 @@ impl Source for Short {
         turn.extend(short.due_stall().cloned().map(RunOrigin::Short));
         let (failing, (size, count)) = (lane.classes.failing(), short.next_turn(TURN));
         let wait = Some(short.stalls.wait(sources.hunted.usual_wait()));
+        let load = Load { size, rate: short.calm_rate };
         let seed_at = |index: u64| sources.seed(sources.shard.interleaved(index, TURN)).0;
         // The sizes differ in their preludes, and a seed keeps the snapshot of only one.
         let prelude = |generation: u64| list_seed(sources.base).0 + (BLOCK * size) as u64 + generation;
@@ -65,13 +67,13 @@ impl Source for Short {
                     (seed_at(index), (!is_cold).then(|| prelude(index / RUNS_PER_PRELUDE)), faults)
                 }
             };
-            turn.push(RunOrigin::Short(ShortRun { seed, prelude, size, faults, wait }));
+            turn.push(RunOrigin::Short(ShortRun { seed, prelude, load, faults, wait }));
         }
     }
 
     fn make<'a>(&self, sources: &Sources<'a>, _: &Lane, _: u64, origin: &RunOrigin) -> (Cow<'a, Scenario>, Seed) {
-        let ShortRun { seed, prelude, size, faults, .. } = short_run(origin);
-        let (short, seed) = (sources.hunted.short_form(*size), Seed(*seed));
+        let ShortRun { seed, prelude, load, faults, .. } = short_run(origin);
+        let (short, seed) = (sources.hunted.short_form(load.size), Seed(*seed));
         let run = match faults {
             ShortFaults::None => None,
             ShortFaults::Pattern(trial) => short.pattern_run(std::slice::from_ref(trial), seed).map(|run| run.scenario),
