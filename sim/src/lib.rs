@@ -34,3 +34,7 @@ pub mod explore;
 pub mod protocol;
 
 pub mod adapters;
+
+// Only the benchmarks use it. It is no development dependency, because those cannot be optional.
+#[cfg(feature = "benchmarks")]
+use criterion as _;

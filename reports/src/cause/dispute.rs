@@ -232,7 +232,7 @@ fn entries_of_updates(failure: &Failure<'_>) -> Vec<Column> {
 
 /// The data that the violating event changed, or else a conflicting one.
 fn of_events(failure: &Failure<'_>) -> Vec<Column> {
-    let shown = Some(failure.shown).filter(|_| !failure.is_at_deadline());
+    let shown = (!failure.is_at_deadline()).then_some(failure.shown);
     let events = shown.into_iter().chain(failure.violation.against.iter().rev().copied());
     let columns = |edit: Edit| match edit {
         Edit::Entry { log, index, .. } => Some(vec![Column::Index { log, index }]),

@@ -317,7 +317,7 @@ impl<'a> Painter<'_, 'a> {
             let is_counter = matches!(track.column, Column::Commit(_) | Column::Last(_));
             let is_unsynced =
                 !is_counter && !held.is_proposed() && stored.is_some_and(|it| !is_durable(failure, it, event));
-            let colour = Some(colour).filter(|_| !is_counter);
+            let colour = (!is_counter).then_some(colour);
             Some(FigureCell { text, colour, is_committed: held.is_committed(), is_unsynced, is_changed })
         };
         FrameRow {

@@ -103,7 +103,7 @@ impl AsyncNode for AsyncServer {
 
     async fn run(mistake: &'static str, _: Recovered<()>, io: Io<Self>) {
         let mut registers = Objects::<Register>::default();
-        for requests in 1.. {
+        for requests in 1..=u64::MAX {
             let request = io.request().await;
             io.note("counted");
             match mistake {

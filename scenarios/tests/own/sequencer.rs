@@ -94,7 +94,7 @@ impl Node for Server {
     fn on_message(&mut self, from: NodeId, msg: Msg, ctx: &mut Ctx<'_, Self>) {
         match msg {
             Msg::Propose(entry) => {
-                ctx.write(Some(entry.clone()).filter(|_| self.bug != Bug::UnwrittenEntries));
+                ctx.write((self.bug != Bug::UnwrittenEntries).then_some(entry.clone()));
                 ctx.send(from, Msg::Noise);
                 let entries = Msg::Entries(self.log.len(), vec![entry.clone()]);
                 self.log.push(entry);

@@ -141,7 +141,7 @@ where
     };
     let mut seen = BTreeSet::from([first.fingerprint()]);
     let mut trail = vec![Trail { from: 0, step: 0 }];
-    let mut frontier = vec![(0, Some(first).filter(|_| N::COPYABLE))];
+    let mut frontier = vec![(0, N::COPYABLE.then_some(first))];
     while !frontier.is_empty() {
         let (mut further, mut bytes) = (Vec::new(), 0);
         for (from, kept) in frontier {
@@ -163,7 +163,7 @@ where
                     continue;
                 }
                 explored.states += 1;
-                let next = Some(next).filter(|_| N::COPYABLE);
+                let next = N::COPYABLE.then_some(next);
                 bytes += next.as_ref().map_or(0, State::bytes);
                 further.push((trail.len() as u32, next));
                 trail.push(Trail { from, step });

@@ -119,7 +119,7 @@ impl Core<'_> {
         if let Some(recorder) = &mut self.recorder {
             recorder.line(kind).node(node);
             // After a failed sync, the position includes writes that are lost.
-            let disk = Some(self.machines[node.index()].disk.position()).filter(|_| kind == "synced");
+            let disk = (kind == "synced").then_some(self.machines[node.index()].disk.position());
             recorder.synced(node, disk, effects);
         }
     }

@@ -28,7 +28,7 @@ fn written(holders: usize) -> (Contract, History<Register>, Vec<Store>) {
 /// Returns the report on the cluster without the nodes that have no disk, unless it is of a
 /// difference that they may still repair.
 fn report(contract: &mut Contract, nodes: &[Store], history: &History<Register>) -> Option<String> {
-    let nodes: Vec<Option<&Store>> = nodes.iter().map(|node| Some(node).filter(|_| node.replica.is_some())).collect();
+    let nodes: Vec<Option<&Store>> = nodes.iter().map(|node| node.replica.is_some().then_some(node)).collect();
     let breach = contract.after_heal(&nodes, history).err().filter(|breach| breach.repair_time().is_none());
     breach.map(|breach| format!("{}: {}", breach.property, breach.story))
 }

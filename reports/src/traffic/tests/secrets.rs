@@ -55,7 +55,7 @@ fn no_part_of_a_credential_is_shown() {
                 script.deliver(&again);
             }
             let recording = script.read_with(Reader::new());
-            let all = format!("{:?} {:?}", recording.events, &recording.traffic);
+            let all = format!("{:?} {:?}", recording.events, recording.traffic);
             assert!(!all.contains('~') && !all.contains("dots"), "{label} at {split}: {all}");
             assert!(split > 1 || all.contains(label), "{label}: {all}");
         }

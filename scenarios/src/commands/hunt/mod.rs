@@ -46,7 +46,7 @@ pub(crate) struct HuntArgs {
     /// Run the scenarios in these files or directories
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
-    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(default_value_ifs([("compose_files", clap::builder::ArgPredicate::IsPresent, ".")]))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Stop after this time, such as `8h`

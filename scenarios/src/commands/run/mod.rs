@@ -48,7 +48,7 @@ pub(crate) struct Run {
     /// Run the scenarios in these files or directories
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
-    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(default_value_ifs([("compose_files", clap::builder::ArgPredicate::IsPresent, ".")]))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Run these seeds instead of those in the files: `0..1000` is the seeds 0 to 999, and

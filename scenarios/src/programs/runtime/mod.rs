@@ -108,7 +108,7 @@ impl Supervised {
                 )),
                 Ok(()) | Err(Problem::Cluster(_)) => None,
             };
-            *known = Some(error).filter(|_| !cancellation::is_requested());
+            *known = (!cancellation::is_requested()).then_some(error);
         }
         known.clone().flatten()
     }

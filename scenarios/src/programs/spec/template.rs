@@ -62,7 +62,7 @@ pub(crate) fn unescape(template: &str) -> Option<String> {
 /// Splits `inside}tail`.
 fn enclosed(text: &str, is_placeholder: fn(&str) -> bool) -> Option<(&str, &str)> {
     let (inside, tail) = text.split_at(text.find(['{', '}'])?);
-    Some((inside, tail.strip_prefix('}')?)).filter(|_| is_placeholder(inside))
+    is_placeholder(inside).then_some((inside, tail.strip_prefix('}')?))
 }
 
 fn is_name_letter(letter: char) -> bool {

@@ -42,7 +42,7 @@ impl Program {
 
     /// Returns the group of a machine that is a container, and its number in it, from 1.
     pub(in crate::programs) fn instance(&self, machine: usize, nodes: usize) -> Option<(&Group, usize)> {
-        let mut index = Some(machine).filter(|_| machine < nodes)?;
+        let mut index = (machine < nodes).then_some(machine)?;
         for group in &self.groups {
             if index < group.nodes {
                 return group.software.service.is_container.then_some((group, index + 1));

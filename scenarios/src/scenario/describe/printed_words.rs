@@ -48,7 +48,8 @@ fn words(source: &str, start: &str) -> Vec<String> {
     let mut literals = Vec::new();
     for parts in code.map(|line| Vec::from_iter(line.split('"'))) {
         // The noun of a count is no result.
-        literals.extend(parts.chunks_exact(2).filter(|pair| !pair[0].contains("counted(")).map(|pair| pair[1]));
+        literals
+            .extend(parts.as_chunks::<2>().0.iter().filter(|pair| !pair[0].contains("counted(")).map(|pair| pair[1]));
     }
     // A legend has a symbol or a count before its word.
     let words = literals

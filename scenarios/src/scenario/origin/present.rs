@@ -129,10 +129,7 @@ pub(crate) fn load_with_origin(path: &Path, origin: &Path, tables: &Tables, colo
     let mut stored = Settings::of(&case.root);
     stored.set_recorded("scenario", Some(&name));
     stored.set_recorded("location", location.as_deref());
-    stored.set_recorded(
-        "scenario-text",
-        Some(&*origin_text).filter(|_| super::is_generated(&Selection::of(origin).file)),
-    );
+    stored.set_recorded("scenario-text", super::is_generated(&Selection::of(origin).file).then_some(&*origin_text));
     let mut case = case.follow(stored, &(case.with_own_overrides(origin), origin_text), color)?;
     let recorded = case.recorded.as_mut().expect("the file has a record");
     recorded.standing.unsaved_options.push(("--scenario", origin.display().to_string()));

@@ -241,7 +241,7 @@ cut = { from = "n2", to = "n3", at = "1200ms", for = "200ms" }
             };
             assert_eq!(did(&after), did(&before), "seed {seed}");
             let quiet = changed(&reliable, |scenario| {
-                scenario.plan.faults.truncate(0);
+                scenario.plan.faults.clear();
             });
             assert_ne!(did(&run(&quiet, seed)), did(&before), "it takes what was written down");
         }

@@ -158,8 +158,8 @@ fn entries_are_committed_by_the_last_configuration_of_the_log() {
     for (before, after, expected) in [(four, three, None), (three, four, Some(LEADER_COMPLETENESS))] {
         let mut cluster = Cluster::new();
         (cluster.monitor, cluster.base) = (monitor(5), Configuration::first(set(before)));
-        for server in 0..2 {
-            cluster.servers[server] = cluster.servers[server].clone().configuring(2, after);
+        for server in &mut cluster.servers[..2] {
+            *server = server.clone().configuring(2, after);
         }
         // A monitor that has not seen who appended it does not ask whether that was allowed.
         for leads in [false, true] {

@@ -64,7 +64,7 @@ impl<'a> Stored<'a> {
         let (kind, index) = self.block_at(appended(0, &header[10..]))?;
         let (root, entries) =
             index.split_at_checked(4).filter(|_| kind == INDEX).ok_or("the block index is missing")?;
-        for entry in entries.chunks_exact(12) {
+        for entry in entries.as_chunks::<12>().0 {
             *self.offsets.at(appended(0, &entry[..4])) = Some(appended(0, &entry[4..]));
         }
         let mut next = appended(0, root);

@@ -37,7 +37,8 @@ impl Login {
     fn of(data: &[u8]) -> Option<Login> {
         let [0, 0, _, _, 0, 3, 0, _, parameters @ ..] = data else { return None };
         let words = Vec::from_iter(parameters.split(|byte| *byte == 0).map(String::from_utf8_lossy));
-        let value = |name: &str| words.chunks_exact(2).find(|pair| pair[0] == name).map(|pair| pair[1].to_string());
+        let value =
+            |name: &str| words.as_chunks::<2>().0.iter().find(|pair| pair[0] == name).map(|pair| pair[1].to_string());
         Some(Login { user: value("user")?, database: value("database").or(value("user"))? })
     }
 }

@@ -156,7 +156,11 @@ impl Kernel {
             let data = if call.number == Sysno::read { Data::Buffer } else { Data::Vector };
             let buffers = call.memory.buffers(data(call.args[1], call.args[2]))?;
             let mut bytes = call.memory.gather(&buffers, len as usize)?;
-            bytes.chunks_exact_mut(info::SIZE).try_for_each(|one| self.correct_info(call.tid, one, &info::SIGNALFD))?;
+            bytes
+                .as_chunks_mut::<{ info::SIZE }>()
+                .0
+                .iter_mut()
+                .try_for_each(|one| self.correct_info(call.tid, one, &info::SIGNALFD))?;
             call.memory.scatter(&buffers, &bytes)?;
         }
         self.update_signal_files(call.process)?;

@@ -25,7 +25,7 @@ impl Kernel {
         if path != PATH.as_bytes() || !self.config.container.supports_harness {
             return Ok(());
         }
-        let mut entries = self.processes[&call.process].auxv.chunks_exact(16);
+        let mut entries = self.processes[&call.process].auxv.as_chunks::<16>().0.iter();
         let has_loader = entries.any(|entry| u64_at(entry, 0) == libc::AT_BASE && u64_at(entry, 8) != 0);
         if has_loader || uses_glibc(call) { Ok(()) } else { Err(ENOENT) }
     }

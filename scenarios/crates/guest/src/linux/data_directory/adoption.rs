@@ -47,7 +47,7 @@ impl Adoption {
         });
         Adoption {
             devices: overlays.chain(peers.as_ref().map(|peers| peers.device)).collect(),
-            unmodelled_device: Some(root.dev_device).filter(|_| !empties_dev),
+            unmodelled_device: (!empties_dev).then_some(root.dev_device),
             peers,
             ..Adoption::default()
         }

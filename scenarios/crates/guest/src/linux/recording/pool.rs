@@ -38,7 +38,7 @@ impl Drop for Reservation {
 /// Reserves memory, if necessary at the expense of this thread's oldest recordings.
 pub(super) fn reserve(bytes: u64) -> Option<Reservation> {
     let add = |total: u64| total.checked_add(bytes).filter(|&total| total <= cache::budget());
-    while RESERVED.fetch_update(Relaxed, Relaxed, add).is_err() {
+    while RESERVED.try_update(Relaxed, Relaxed, add).is_err() {
         if bytes > cache::budget() || POOL.with_borrow_mut(|pool| (!pool.is_empty()).then(|| pool.remove(0))).is_none()
         {
             cache::note("the memory for snapshots is used up");

@@ -326,7 +326,7 @@ fn operation(entry: &Entry, memory: Memory) -> Result<Operation> {
         number,
         args: std::array::from_fn(|index| args.get(index).copied().unwrap_or(0)),
         staged: stage.bytes,
-        fd: Some(entry.fd).filter(|_| !has_path && !matches!(code, SOCKET | CLOSE)),
+        fd: (!has_path && !matches!(code, SOCKET | CLOSE)).then_some(entry.fd),
         header: (code == RECVMSG).then_some(address),
         least_result: match code {
             _ if is_transfer || waits_for_all => whole as i64,
