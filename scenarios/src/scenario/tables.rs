@@ -195,7 +195,7 @@ pub(crate) static TOP: &[Param] = &[
         "duration",
         Shape::Span,
         "the length of a run, in simulated time. The default is 10s, or `at` plus `within` in `[heal]` if that is \
-         longer. Without this key, `hunt` samples other lengths",
+         longer. Programs have no default. Without this key, `hunt` samples other lengths",
     ),
     Param::optional(
         "seeds",
