@@ -28,7 +28,7 @@ fn config(nodes: usize) -> Config {
 
 /// Every command of Shaketable, for this crate.
 pub fn program() -> Program {
-    let foca = Protocol::<Tasks<Member>>::new("foca", "members of a cluster, by foca 1.0", |_| Mistake::None)
+    let foca = Protocol::<Tasks<Member>>::new("foca", "members of a cluster, by foca 2.0", |_| Mistake::None)
         .kind("member", "all nodes", 2.., Duty::CatchUp)
         .workload("joined", "whether nodes have joined the cluster", &[], |_, _, _, _| Question::Joined)
         .bug("announces-once", "announces itself only until it has joined", "liveness/service", |mistake| {

@@ -1,11 +1,12 @@
 //! What `foca` leaves to its users: an identity, messages, timers, random numbers, and announcing.
 
 use std::cell::RefCell;
+use std::convert::Infallible;
 use std::rc::Rc;
 use std::time::Duration;
 
 use foca::{Error, Foca, Identity, Message, NoCustomBroadcast, Notification, PostcardCodec, Runtime, Timer};
-use rand::RngCore;
+use rand::TryRng;
 use shaketable::node::{Observation, Recovered};
 use shaketable::time::Span;
 use shaketable::{AsyncNode, Io, NodeId};
@@ -122,16 +123,18 @@ impl Runtime<Id> for Rc<Server> {
 /// The node's own random stream.
 struct Random(Io<Member>);
 
-impl RngCore for Random {
-    fn next_u32(&mut self) -> u32 {
-        (self.next_u64() >> 32) as u32
+impl TryRng for Random {
+    type Error = Infallible;
+
+    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+        Ok((self.try_next_u64()? >> 32) as u32)
     }
 
-    fn next_u64(&mut self) -> u64 {
-        self.0.random(|rng| rng.next())
+    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+        Ok(self.0.random(|rng| rng.next()))
     }
 
-    fn fill_bytes(&mut self, bytes: &mut [u8]) {
-        rand::rand_core::impls::fill_bytes_via_next(self, bytes);
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+        rand::rand_core::utils::fill_bytes_via_next_word(bytes, || self.try_next_u64())
     }
 }
