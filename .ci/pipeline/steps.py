@@ -165,7 +165,7 @@ STEPS = [
     ),
     Step(
         "patched-cpuid",
-        "type etcd redis-server node >&2 || .ci/install etcd-server redis-server nodejs; .ci/patched-cpuid",
+        "type etcd redis-server >&2 || .ci/install etcd-server redis-server; .ci/patched-cpuid",
         needs=("release",),
         after=("servers",),
         inputs=everything_except(*NOT_CODE, own="patched-cpuid"),

@@ -1,13 +1,6 @@
 // A virtual object that holds a list. An invocation that ran twice would add its value twice.
 import * as restate from "@restatedev/restate-sdk";
 
-// The SDK needs this function, which Node.js 20 lacks.
-Promise.withResolvers ??= () => {
-  const result = {};
-  result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }));
-  return result;
-};
-
 const values = async (context) => (await context.get("values")) ?? [];
 const add = async (context, value) => context.set("values", [...(await values(context)), value]);
 
