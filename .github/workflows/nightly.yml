@@ -18,7 +18,7 @@ jobs:
       volumes: ["/tmp"]
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -26,5 +26,5 @@ jobs:
       # Other tools of these steps need user namespaces too, which Shaketable's profile does not give them.
       - run: sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: rustup component add clippy rustfmt && rustup target add aarch64-apple-darwin x86_64-pc-windows-msvc
-      - run: cargo install --locked mdbook --version 0.5.2
+      - run: cargo install --locked mdbook --version 0.5.4
       - run: make ci

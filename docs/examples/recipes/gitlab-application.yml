@@ -19,7 +19,7 @@ workflow:
 
 images:
   stage: build
-  image: docker:28
+  image: docker:28 # Docker 29 defaults to the containerd store, from which `docker save` can omit layers.
   services:
     - docker:28-dind
   script:
@@ -38,7 +38,7 @@ images:
 shaketable:
   stage: test
   tags: [shaketable]
-  image: python:3.13-slim
+  image: python:3.15-slim
   timeout: 4h
   before_script:
     - pip install "$SHAKETABLE_WHEEL"
