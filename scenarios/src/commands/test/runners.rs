@@ -57,9 +57,15 @@ fn runner(word: &str, is_first: bool) -> &str {
     let path = Path::new(word);
     match path.file_name().and_then(|name| name.to_str()).unwrap_or_default() {
         name if is_first && name.ends_with(".test") => GO_BINARY,
-        _ if is_first && path.parent().is_some_and(|parent| parent.ends_with("deps")) => RUST_BINARY,
+        _ if is_first && is_built_by_cargo(path) => RUST_BINARY,
         name => name,
     }
+}
+
+/// Cargo writes a test to `build/PACKAGE/HASH/out`. Its older releases use `deps`.
+fn is_built_by_cargo(path: &Path) -> bool {
+    let is_below = |levels, name| path.ancestors().nth(levels).is_some_and(|directory| directory.ends_with(name));
+    is_below(1, "deps") || (is_below(1, "out") && is_below(4, "build"))
 }
 
 fn has_option(command: &[String], option: &str) -> bool {
@@ -167,7 +173,10 @@ mod tests {
         assert_eq!(completed("npx jest"), format!("npx jest --verbose --runInBand {JEST}"));
         assert_eq!(completed("mocha -b"), format!("mocha -b --reporter=tap {MOCHA}"));
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
-        assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");
+        for test in ["target/debug/deps/api-1f", "target/debug/build/api/1f/out/api-1f"] {
+            assert_eq!(completed(test), format!("{test} --test-threads=1"));
+        }
+        assert_eq!(completed("out/api"), "out/api");
         assert_eq!(completed("node --test a.js"), "node --test-reporter=tap --test a.js");
     }
 
