@@ -54,7 +54,9 @@ protocol! {
         kind_by("metadata-server", "the replicas of the namespace", |args| args.count("names") as usize, Duty::CatchUp),
         kind("chunk-server", "the nodes that store file contents", 1.., Duty::Custom),
     ],
+    // There is no admission control, so a group with tiny batches may never recover from overload.
     guarantees: [
+        fixed(&["batch"]),
         guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
         modes(hunt::MODES),
     ],

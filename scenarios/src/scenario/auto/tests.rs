@@ -278,6 +278,16 @@ fn ordered_links_and_synchronous_protocols_get_no_old_messages() {
 }
 
 #[test]
+fn protocols_without_admission_control_keep_their_batches() {
+    let tables = Tables::shipped();
+    for (protocol, varies) in [("shards", true), ("files", false), ("transactions", false)] {
+        let scenario = minimal(protocol, &[], &tables);
+        let is_changed = |run: Scenario| run.config.get("batch") != scenario.config.get("batch");
+        assert_eq!(generated(&scenario, 100).any(is_changed), varies, "{protocol}");
+    }
+}
+
+#[test]
 fn a_run_can_combine_modes() {
     let tables = Tables::shipped();
     let combines = |without: &[&str]| {
