@@ -99,13 +99,27 @@ impl Column {
             transitions.extend((before != after).then_some(Transition { event, lane, column: self, before, after }));
         };
         let mut sources = vec![Source::default(); recording.lanes.len()];
-        let events = failure.data.edits.chunk_by(|one, other| one.0 == other.0);
+        // The subject of a late violation usually appears late too.
+        let all = &failure.data.edits;
+        let begin = all.iter().position(|(_, edit)| self.may_begin_with(edit)).unwrap_or(all.len());
+        let events = all[begin..].chunk_by(|one, other| one.0 == other.0);
         for edits in events.take_while(|edits| edits[0].0 <= until) {
             let source = &mut sources[recording.event(edits[0].0).lane.0 as usize];
             edits.iter().for_each(|(_, edit)| self.apply(failure, *edit, source));
             note(edits[0].0, self.held(source));
         }
         transitions
+    }
+
+    /// Returns whether an edit may matter to a column that no earlier edit has mattered to.
+    fn may_begin_with(self, edit: &Edit) -> bool {
+        match (self, edit) {
+            (Column::Index { index, .. }, Edit::Bounds { first, commit, .. }) => index < *first || index <= *commit,
+            (Column::Index { index, .. }, Edit::Entry { index: edited, .. }) => index == *edited,
+            (Column::Row { key, .. }, Edit::Key { key: edited, .. }) => key == *edited,
+            (Column::Index { .. } | Column::Row { .. }, _) => false,
+            _ => true,
+        }
     }
 
     fn apply<'a>(self, failure: &Failure<'a>, edit: Edit, source: &mut Source<'a>) {

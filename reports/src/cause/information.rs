@@ -71,10 +71,12 @@ impl<'a> Information<'a> {
         }
         let of_group = |event: &&Event| {
             let detail = event.detail.strip_prefix('{').unwrap_or_default();
-            failure.hosts_groups && (detail.starts_with(GROUP_BODY) || detail.starts_with("\"timer\":\"Group("))
+            detail.starts_with(GROUP_BODY) || detail.starts_with("\"timer\":\"Group(")
         };
         let mut group_labels = BTreeSet::new();
-        group_labels.extend(recording.events.iter().filter(of_group).filter_map(|event| event.label));
+        if failure.hosts_groups {
+            group_labels.extend(recording.events.iter().filter(of_group).filter_map(|event| event.label));
+        }
         let (begin, logged) = (begin(failure, chosen), logs::ranks(failure));
         Information { failure, names, milestones: reached, begin, logged, group_labels }
     }
@@ -137,11 +139,14 @@ impl<'a> Information<'a> {
     pub(super) fn rank(&self, place: Place, closeness: u64) -> u64 {
         let (recording, event) = (self.failure.recording, self.failure.recording.event(place));
         let (kind, has) = (self.failure.kind(place), |text: &str| super::has(event, text));
-        let changes = recording.changes_of(place);
         if let Some(rank) = self.logged.get(&place) {
             return *rank;
         }
-        if self.failure.lacks_details && event.detail.is_empty() {
+        if event.detail.is_empty() && (self.failure.lacks_details || place < self.begin) {
+            return 0;
+        }
+        let idle = event.routine && !lasts(self.failure, place);
+        if idle && (closeness == 0 || kind == "timer") {
             return 0;
         }
         let of_program = self.failure.recording.about.protocol == "program";
@@ -161,13 +166,14 @@ impl<'a> Information<'a> {
         };
         // A restart or the end of a pause has a row of its own.
         let implied = kind == "fault ends" && (has("\"crash\"") || has("\"pause\""));
-        if implied || kind == "fault" && has("\"campaign\"") || place < self.begin && event.detail.is_empty() {
+        if implied || kind == "fault" && has("\"campaign\"") {
             return 0;
         }
+        let (changes, reaches) = (recording.changes_of(place), has("\"reached "));
         let bonuses = [
             (writes(event), 12),
-            (has("\"reached "), 10),
-            (self.has_rare_milestone(place), 16),
+            (reaches, 10),
+            (reaches && self.has_rare_milestone(place), 16),
             (has("\"halt: "), 40),
             (!changes.is_empty(), 6),
             (self.changes_more_than_counters(place), 8),
@@ -177,12 +183,7 @@ impl<'a> Information<'a> {
         let says = base + bonuses.iter().map(|(applies, bonus)| u64::from(*applies) * bonus).sum::<u64>();
         let says = if closeness > 0 && self.is_background(place, closeness) { says / 3 } else { says };
         let says = if self.only_replicates(place) { says / 2 } else { says };
-        let idle = event.routine && !lasts(self.failure, place);
-        match (idle, kind) {
-            (true, "timer") => 0,
-            (true, _) => says * closeness / 4,
-            (false, _) => says * (closeness + FULL / 10),
-        }
+        if idle { says * closeness / 4 } else { says * (closeness + FULL / 10) }
     }
 
     /// Whether an event is only a step of the consensus protocol below an application: it neither

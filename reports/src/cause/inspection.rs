@@ -16,7 +16,9 @@ pub(crate) fn inspections(recording: &Recording) -> BTreeMap<u64, Inspection> {
         return wanted;
     };
     let (number, node) = (|place: Place| recording.event(place).number, |lane: LaneAt| failure.name(lane).parse().ok());
-    for (step, reasons) in failure.slice().into_iter().filter(|(_, reasons)| !reasons.is_empty()) {
+    // Ranking visits every event of the run.
+    let chosen = if failure.has_ranked_steps() { failure.slice() } else { failure.decisive() };
+    for (step, reasons) in chosen.into_iter().filter(|(_, reasons)| !reasons.is_empty()) {
         let lane = failure.lane(step);
         let earlier = if reasons.iter().any(|reason| reason.is_decision()) { EARLIER_EVENTS } else { 0 };
         for place in failure.before(lane, Place(step.0 + 1)).take(1 + earlier) {

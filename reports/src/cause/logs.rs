@@ -28,7 +28,7 @@ const PER_NODE: usize = 3;
 
 pub(super) fn ranks(failure: &Failure<'_>) -> BTreeMap<Place, u64> {
     let recording = failure.recording;
-    let logs = |place: &Place| recording.event(*place).detail.contains("\"log: ");
+    let logs = |place: &Place| super::has(recording.event(*place), "\"log: ");
     let places: Vec<Place> = (0..=failure.shown.0).map(Place).filter(logs).collect();
     let first_fault = recording.faults.first().map_or(failure.shown, |band| band.event);
     let (mut usual, mut ranks) = (BTreeSet::new(), BTreeMap::new());

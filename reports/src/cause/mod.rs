@@ -54,6 +54,7 @@ mod track;
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use shaketable_sim::base::sorted;
 use shaketable_sim::base::time::{Instant, Span};
 
 use crate::recording::data::ClusterData;
@@ -160,7 +161,7 @@ struct Failure<'a> {
     suspects: Vec<Suspect<'a>>,
     acknowledgement: Option<EarlyAcknowledgement>,
     data: &'a ClusterData,
-    senders: &'a BTreeMap<Place, Vec<Place>>,
+    senders: &'a sorted::Map<Place, Vec<Place>>,
     dispute: Option<Dispute<'a>>,
     stall: Option<Stall>,
     names: names::Names<'a>,
@@ -224,11 +225,15 @@ impl<'a> Failure<'a> {
     /// The events of the slice, each decisive one with its reasons.
     fn slice(&self) -> BTreeMap<Place, Vec<Reason>> {
         let mut slice = ranking::fill(self, self.decisive());
-        // Without a subject, the ranking has chosen some of the steps.
-        if self.dispute.is_none() && self.stall.is_none() && !self.recording.code.fields.is_empty() {
+        if self.has_ranked_steps() && !self.recording.code.fields.is_empty() {
             completion::complete(self, &mut slice);
         }
         slice
+    }
+
+    /// Whether the ranking chooses some of the steps. The history of a subject has all of them.
+    fn has_ranked_steps(&self) -> bool {
+        self.dispute.is_none() && self.stall.is_none()
     }
 
     /// The events that are always shown.
@@ -275,8 +280,8 @@ impl<'a> Failure<'a> {
 
     /// Whether an event is about one of the operations.
     fn involves(&self, event: &Event) -> bool {
-        let id = event.operation.as_deref().and_then(|id| id.split('.').next());
-        self.operations.iter().any(|operation| Some(&*operation.id) == id)
+        let id = || event.operation.as_deref().and_then(|id| id.split('.').next());
+        self.operations.iter().any(|operation| Some(&*operation.id) == id())
     }
 
     fn name(&self, lane: LaneAt) -> &'a str {
@@ -336,7 +341,7 @@ pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
             step.1 = why;
         }
     }
-    let mut lanes = shaketable_sim::base::sorted::Set::new();
+    let mut lanes = sorted::Set::new();
     // A fault on a large cluster is drawn only on the lanes that other rows need.
     for lane in rows.iter().filter(|row| row.on.len() <= MAX_TARGETS).flat_map(|row| row.on.iter().chain(&row.from)) {
         lanes.insert(*lane);

@@ -84,8 +84,7 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
     let mut candidates = candidates(failure, &chosen, &information, &closeness);
     chosen.keys().for_each(|place| discount(&mut candidates, &Candidate::new(failure, *place, 0)));
     let numbered = chosen.values().filter(|reasons| !reasons.is_empty()).count();
-    // With a subject, its history has all the numbers.
-    let numbers = failure.dispute.is_none() && failure.stall.is_none();
+    let numbers = failure.has_ranked_steps();
     let mut steps = usize::from(numbers) * STEPS.saturating_sub(numbered).clamp(RANKED_STEPS.0, RANKED_STEPS.1);
     let mut spare = numbers; // One more number, for something that happens only once.
     let (mut replication, mut context) = (0, Vec::new());
@@ -133,10 +132,9 @@ fn candidates(
 ) -> Vec<Candidate> {
     let mut ranks: Vec<(u64, Place)> = (0..failure.shown.0)
         .map(Place)
-        .filter(|place| !chosen.contains_key(place))
         .filter(|place| failure.stall.as_ref().is_none_or(|stall| stall.concerns(failure.recording.event(*place))))
         .map(|place| (information.rank(place, closeness[place.0 as usize]), place))
-        .filter(|(rank, _)| *rank > 0)
+        .filter(|(rank, place)| *rank > 0 && !chosen.contains_key(place))
         .collect();
     ranks.compact_sort_by_key(|rank| Reverse(*rank));
     let mut candidates: Vec<Candidate> =
@@ -203,8 +201,11 @@ fn closeness(failure: &Failure<'_>, chosen: &Chosen) -> Vec<u64> {
             }
             state[lane] = state[lane].max(close[at] * TO_STATE / 100);
         }
+        if close[at] == 0 {
+            continue;
+        }
         // What a node did last before it stopped is where it was interrupted.
-        let stops = close[at] > 0 && ["\"down\":", "\"paused\":"].iter().any(|key| super::has(event, key));
+        let stops = ["\"down\":", "\"paused\":"].iter().any(|key| super::has(event, key));
         for down in recording.down.iter().filter(|down| stops && down.event == place) {
             if let Some(last) = failure.before(down.lane, place).find(|last| !recording.event(*last).routine) {
                 close[last.0 as usize] = close[last.0 as usize].max(close[at]);
@@ -225,7 +226,8 @@ fn links(failure: &Failure<'_>, place: Place) -> impl Iterator<Item = Place> {
 
 /// Passes closeness on to the effects of events, such as the messages that a fault drops.
 fn with_effects(failure: &Failure<'_>, mut close: Vec<u64>) -> Vec<u64> {
-    for place in (0..close.len() as u32).map(Place).filter(|place| failure.kind(*place) != "timer") {
+    let first = close.iter().position(|close| *close > 0).unwrap_or(close.len());
+    for place in (first as u32..close.len() as u32).map(Place).filter(|place| failure.kind(*place) != "timer") {
         let inherited = links(failure, place).map(|cause| close[cause.0 as usize] * TO_EFFECT / 100).max();
         close[place.0 as usize] = close[place.0 as usize].max(inherited.unwrap_or(0));
     }

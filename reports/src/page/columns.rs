@@ -15,6 +15,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
+use shaketable_sim::trace::json::Writer;
 
 /// Columns, stored one after another.
 #[derive(Default)]
@@ -48,10 +49,12 @@ impl Columns {
 
     /// Header and columns, compressed and encoded as Base64.
     pub(super) fn packed(&self, header: &impl Serialize) -> String {
-        let header = serde_json::to_vec(header).expect("a header is JSON");
+        // Its serializer is optimized for speed, and a header has megabytes of text to escape.
+        let mut text = Writer::default();
+        let header = text.value(header).as_str().as_bytes();
         let length = (header.len() as u32).to_le_bytes();
         let mut gzip = GzEncoder::new(Vec::new(), Compression::new(4));
-        let written = [&length[..], &header, &self.bytes].into_iter().try_for_each(|part| gzip.write_all(part));
+        let written = [&length[..], header, &self.bytes].into_iter().try_for_each(|part| gzip.write_all(part));
         let bytes = written.and_then(|()| gzip.finish()).expect("nothing that is written to memory fails");
         STANDARD.encode(bytes)
     }

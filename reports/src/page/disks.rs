@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::facts::view::{self, Update};
 use shaketable_sim::world::inspection::Inspection;
 
@@ -30,13 +31,18 @@ type Position = (Name, u64);
 fn checkpoints(recording: &Recording) -> Vec<Checkpoint> {
     let (mut all, mut costs) = (Vec::new(), vec![0; recording.lanes.len()]);
     let (mut edits, mut faults) = (recording.data.edits.iter().peekable(), recording.faults.iter().peekable());
+    let (synced, boot) = (recording.kinds.find("synced"), recording.kinds.find("boot"));
     for (place, event) in recording.placed() {
-        let mut is_synced = matches!(recording.kinds.word(event.kind), "synced" | "boot");
+        let mut is_synced = Some(event.kind) == synced || Some(event.kind) == boot;
         while let Some((_, edit)) = edits.next_if(|(edited, _)| *edited == place) {
             is_synced |= matches!(edit, Edit::Synced(_));
             costs[event.lane.0 as usize] += usize::from(matches!(edit, Edit::Entry { .. } | Edit::Key { .. }));
         }
-        let targets = faults.next_if(|band| band.event == place).into_iter().flat_map(|band| band.on.iter().copied());
+        let fault = faults.next_if(|band| band.event == place);
+        if fault.is_none() && !is_synced {
+            continue;
+        }
+        let targets = fault.into_iter().flat_map(|band| band.on.iter().copied());
         let lanes = targets.chain(is_synced.then_some(event.lane));
         let nodes = lanes.filter(|lane| recording.lane(*lane).kind == LaneKind::Node);
         all.extend(nodes.map(|lane| Checkpoint { event: place, lane, cost: 1 + costs[lane.0 as usize] }));
@@ -72,12 +78,12 @@ pub(super) fn disks(recording: &Recording) -> Value {
     let (data, mut rows) = (&recording.data, Vec::new());
     let mut cells = vec![BTreeMap::<Position, Cell>::new(); recording.lanes.len()];
     let (mut edits, mut known) = (data.edits.iter().peekable(), BTreeSet::new());
-    for Checkpoint { event, lane, .. } in checkpoints(recording) {
-        while let Some((edited, edit)) = edits.next_if(|(edited, _)| *edited <= event) {
-            apply(&mut cells[recording.event(*edited).lane.0 as usize], *edit);
-        }
+    for Checkpoint { event, lane, .. } in if recording.code.has_disks() { checkpoints(recording) } else { Vec::new() } {
         match recording.code.whole_disk(event, &recording.lane(lane).name) {
             Some(disk) => {
+                while let Some((edited, edit)) = edits.next_if(|(edited, _)| *edited <= event) {
+                    apply(&mut cells[recording.event(*edited).lane.0 as usize], *edit);
+                }
                 known.insert(lane);
                 rows.push(json!([event.0, lane.0, lost(data, &cells[lane.0 as usize], disk)]));
             }
@@ -108,24 +114,36 @@ fn apply(cells: &mut BTreeMap<Position, Cell>, edit: Edit) {
 }
 
 fn lost(data: &ClusterData, cells: &BTreeMap<Position, Cell>, disk: &Restarted) -> Vec<(u32, u64)> {
-    let (mut kept, mut bounds) = (BTreeMap::<(&str, u64), &Option<view::Cell>>::new(), BTreeMap::new());
+    let (mut kept, mut bounds) = (Vec::<(Position, &Option<view::Cell>)>::new(), Map::new());
+    let name = |word: &str| data.words.find(word);
     for update in &disk.data {
         match update {
-            Update::Entry(log, index, cell) => drop(kept.insert((log, *index), cell)),
+            Update::Entry(log, index, cell) => kept.extend(name(log).map(|log| ((log, *index), cell))),
             Update::Key(table, key, cell) => {
-                kept.extend(data.words.find(key).map(|key| ((&**table, key.0.into()), cell)))
+                kept.extend(name(table).zip(name(key)).map(|(table, key)| ((table, key.0.into()), cell)))
             }
-            Update::Bounds(log, first, last, _) => drop(bounds.insert(log.as_str(), *first..=*last)),
+            Update::Bounds(log, first, last, _) => bounds.extend(name(log).map(|log| (log, *first..=*last))),
             _ => {}
         }
     }
-    let word = |name: Name| data.words.word(name);
-    let survives = |&(name, at): &Position, cell: &Cell| match bounds.get(word(name)) {
-        Some(indexes) if !indexes.contains(&at) => at < *indexes.start(),
-        _ => kept.get(&(word(name), at)).and_then(|kept| kept.as_ref()).is_some_and(|kept| {
-            (kept.epoch, kept.version.as_deref(), &*kept.value)
-                == (cell.epoch, cell.version.map(word), word(cell.value))
-        }),
-    };
-    cells.iter().filter(|(position, cell)| !survives(position, cell)).map(|((name, at), _)| (name.0, *at)).collect()
+    // The cells are in the same order, so one pass pairs each with its last update.
+    kept.compact_sort_by_key(|(position, _)| *position);
+    let (mut kept, mut lost, word) = (kept.into_iter().peekable(), Vec::new(), |name: Name| data.words.word(name));
+    for (&(name, at), cell) in cells {
+        let mut durable = None;
+        while let Some((position, update)) = kept.next_if(|(position, _)| *position <= (name, at)) {
+            durable = update.as_ref().filter(|_| position == (name, at));
+        }
+        let survives = match bounds.get(&name) {
+            Some(indexes) if !indexes.contains(&at) => at < *indexes.start(),
+            _ => durable.is_some_and(|durable| {
+                (durable.epoch, durable.version.as_deref(), &*durable.value)
+                    == (cell.epoch, cell.version.map(word), word(cell.value))
+            }),
+        };
+        if !survives {
+            lost.push((name.0, at));
+        }
+    }
+    lost
 }

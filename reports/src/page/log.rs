@@ -33,8 +33,8 @@ impl Log {
     /// Collects the lines. Beyond the limits, it keeps those nearest to the violation or the end.
     pub(super) fn new(recording: &Recording) -> Log {
         let mut all: Vec<(u32, Cow<'_, str>)> = Vec::new();
-        for (place, event) in recording.placed() {
-            let effects = json::get(&event.detail, "effects");
+        for &place in &recording.logging {
+            let effects = json::get(&recording.event(place).detail, "effects");
             let notes = json::items(effects.unwrap_or_default()).filter_map(json::string);
             let lines = notes.filter(|note| note.starts_with("log: ") || is_log_record(note));
             all.extend(lines.map(|line| (place.0, line)));

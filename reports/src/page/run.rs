@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::columns::{Columns, steps};
 use super::{Property, Shown};
 use crate::cause::{faults, lanes};
-use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Part, Place, Recording, Stop};
+use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Part, Place, Recording, Stop, Table};
 
 /// The most cut links on a page. The faults before those have only their description.
 const MAX_LINKS: usize = 100_000;
@@ -48,7 +48,7 @@ pub(super) fn run<'a>(shown: &Shown<'a>, details: &[bool], columns: &mut Columns
         "lanes": recording.lanes.iter().zip(lanes::kinds(recording)).map(lane).collect::<Vec<_>>(),
         "kinds": recording.kinds.words(),
         "labels": recording.labels.words(),
-        "details": texts,
+        "details": texts.words(),
         "fields": recording.fields.words(),
         "epochName": recording.epoch_name(),
         "values": recording.values.words(),
@@ -150,14 +150,14 @@ fn operations<S: Serializer>(recording: &Recording, serializer: S) -> Result<S::
 
 /// The details that are kept, without duplicates, and for each event the number of its own, from 1.
 /// 0 stands for none.
-fn texts(recording: &Recording, kept: &[bool]) -> (Vec<String>, Vec<u64>) {
-    let mut table = crate::recording::Table::default();
+fn texts(recording: &Recording, kept: &[bool]) -> (Table, Vec<u64>) {
+    let mut table = Table::default();
     let numbers = recording.events.iter().zip(kept).map(|(event, kept)| match *kept && !event.detail.is_empty() {
         true => u64::from(table.name(&event.detail).0) + 1,
         false => 0,
     });
     let numbers = numbers.collect();
-    (table.words().to_vec(), numbers)
+    (table, numbers)
 }
 
 fn all_columns(recording: &Recording, detail: Vec<u64>, columns: &mut Columns) -> Value {

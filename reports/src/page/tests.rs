@@ -10,6 +10,11 @@ use crate::recording::Reader;
 use crate::results::diff::difference;
 
 fn run(events: u64, filler: usize) -> Recording {
+    run_with_effects(events, filler, &[])
+}
+
+/// The same with effects for the events at these indexes.
+fn run_with_effects(events: u64, filler: usize, effects: &[(u64, Value)]) -> Recording {
     let mut reader = Reader::new();
     reader
         .line(&json!({ "trace": 1, "tool": "0.1.0", "scenario": "a.toml", "protocol": "raft/bad", "seed": u64::MAX }))
@@ -19,7 +24,10 @@ fn run(events: u64, filler: usize) -> Recording {
         let noise: String = (0..filler as u64)
             .map(|place| char::from(b'a' + ((id * 2_654_435_761 * (place * place + 7)) >> 9) as u8 % 26))
             .collect();
-        let line = json!({ "t": id * 1_000_000, "id": id, "kind": "timer", "node": "n1", "timer": "T", "note": noise, "now": { "epoch": id / 2 } });
+        let mut line = json!({ "t": id * 1_000_000, "id": id, "kind": "timer", "node": "n1", "timer": "T", "note": noise, "now": { "epoch": id / 2 } });
+        if let Some((_, effects)) = effects.iter().find(|(index, _)| index + 1 == id) {
+            line["effects"] = effects.clone();
+        }
         reader.line(&line).unwrap();
     }
     let violation = json!({ "check": "invariant", "property": "p", "at": 500_000_000, "story": ["It broke."] });
@@ -149,9 +157,8 @@ fn details_get_the_room_that_the_events_leave() {
 
 #[test]
 fn the_log_is_complete_even_if_details_are_omitted() {
-    let mut recording = run(4000, 1000);
-    recording.events[2].detail = json!({ "effects": ["log: \"first\"", "set timer T 1s", "log: second"] }).to_string();
-    recording.events[3999].detail = json!({ "effects": [{ "write": "log: no" }, "WARN last"] }).to_string();
+    let first = json!(["log: \"first\"", "set timer T 1s", "log: second"]);
+    let recording = run_with_effects(4000, 1000, &[(2, first), (3999, json!([{ "write": "log: no" }, "WARN last"]))]);
     let page = page(&shown(&recording), None);
     let (_, columns) = unpacked(&page);
     assert_eq!(columns.iter().find(|(name, _)| name == "detail").expect("the column").1[3999], 0);

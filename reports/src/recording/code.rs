@@ -47,6 +47,10 @@ impl Code {
         self.disk(event, node).filter(|disk| disk.is_whole)
     }
 
+    pub(crate) fn has_disks(&self) -> bool {
+        !self.disks.is_empty()
+    }
+
     pub(crate) fn has_sources(&self) -> bool {
         !self.sources.is_empty()
     }

@@ -41,8 +41,7 @@ pub use span::{Band, Down, Stop};
 pub use stream::{Stream, Streamed};
 pub(crate) use window::Omitted;
 
-use std::collections::BTreeMap;
-
+use shaketable_sim::base::sorted::Map;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::facts::view::Subject;
 use shaketable_sim::result::availability::Availability;
@@ -107,13 +106,17 @@ pub struct Recording {
     /// The events whose details the reader dropped.
     pub(crate) omitted: Omitted,
     /// Those details, if it had room for them and they may still be needed.
-    pub(crate) reserve: Option<Vec<(Place, String)>>,
+    pub(crate) reserve: Option<window::Reserve>,
     /// The data that the nodes show.
     pub(crate) data: ClusterData,
     /// The source lines of effects, and the results of inspections.
     pub(crate) code: code::Code,
     /// For each sync that releases messages, the event whose handler sent each of them.
-    pub(crate) senders: BTreeMap<Place, Vec<Place>>,
+    pub(crate) senders: Map<Place, Vec<Place>>,
+    /// The events with output of a program or with log records, in order.
+    pub(crate) logging: Vec<Place>,
+    /// For each event, the number of earlier changes. A ranking looks up those of every event.
+    pub(crate) earlier_changes: Vec<u32>,
 }
 
 /// The scenario, protocol and seed of a run.
@@ -330,9 +333,8 @@ impl Recording {
 
     /// The state changes of an event.
     pub fn changes_of(&self, place: Place) -> &[Change] {
-        let begin = self.changes.partition_point(|change| change.event < place);
-        let count = self.changes[begin..].iter().take_while(|change| change.event == place).count();
-        &self.changes[begin..begin + count]
+        let begin = |index: usize| self.earlier_changes.get(index).map_or(self.changes.len(), |count| *count as usize);
+        &self.changes[begin(place.0 as usize)..begin(place.0 as usize + 1)]
     }
 
     /// The old value of a field, if there was one, and the new one. The new value is empty if the

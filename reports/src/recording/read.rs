@@ -215,7 +215,11 @@ impl Reader {
         let of_world = self.recording.lane(lane).kind == LaneKind::World;
         self.causes.push(CauseState { routine, unmoved: !line.has(Field::Now) && !effects.real, of_world });
         self.numbers.push(number);
+        self.recording.earlier_changes.push(self.recording.changes.len() as u32);
         self.now = at;
+        if effects.has_log_lines {
+            self.recording.logging.push(place);
+        }
         if effects.lost {
             self.lost(line, place);
         }

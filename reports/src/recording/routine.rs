@@ -13,6 +13,8 @@ pub(super) struct EffectKinds {
     pub(super) lost: bool,
     /// Whether there are log records at `info` or above.
     pub(super) logs: bool,
+    /// Whether there are log records at any level, or output of a program.
+    pub(super) has_log_lines: bool,
 }
 
 /// Whether a textual effect is a record of the `log` or `tracing` crate.
@@ -32,6 +34,11 @@ pub(super) fn effects(line: &Line) -> EffectKinds {
         Effect::Send(_) => effects.sends = true,
         Effect::Note(text) if is_log_record(text) => {
             effects.logs |= !text.starts_with("TRACE") && !text.starts_with("DEBUG");
+            effects.has_log_lines = true;
+        }
+        Effect::Note(text) if text.starts_with("log: ") => {
+            effects.real |= !json::contains(text, "set timer ");
+            effects.has_log_lines = true;
         }
         Effect::Note(text) if text.starts_with("…") => effects.lost |= text == "…lost",
         Effect::Note(text) if effects.real || TRANSIENT.iter().any(|it| text.starts_with(it)) => {}

@@ -50,7 +50,9 @@ impl Stream {
         let Reader { recording, states, .. } = &mut self.0;
         recording.events.clear();
         recording.changes.clear();
+        recording.earlier_changes.clear();
         recording.lost.clear();
+        recording.logging.clear();
         if recording.values.words().len() > MAX_VALUES + states.len() * recording.fields.words().len() {
             let old: Table = std::mem::take(&mut recording.values);
             for value in states.iter_mut().flatten().flatten() {

@@ -17,6 +17,14 @@ pub(crate) struct Omitted {
     last: Option<Place>,
 }
 
+/// Dropped details, in one text: separate strings would take long to free, usually unread.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Reserve {
+    text: String,
+    /// Each event with the start of its details.
+    starts: Vec<(Place, usize)>,
+}
+
 /// Drops the details of all but the latest events.
 pub(super) struct Window {
     /// Maximum size of the details in `held`, in bytes.
@@ -30,7 +38,7 @@ pub(super) struct Window {
     landmarks: Vec<Place>,
     omitted: Omitted,
     /// The dropped details, while all of them fit into `room`.
-    reserve: Option<Vec<(Place, String)>>,
+    reserve: Option<Reserve>,
     room: usize,
 }
 
@@ -49,7 +57,7 @@ impl Window {
         is_affected.then(|| Window::new(bytes, Place(shown.0.saturating_add(10 * NEAR)), landmarks))
     }
 
-    pub(super) fn into_reserve(self) -> Option<Vec<(Place, String)>> {
+    pub(super) fn into_reserve(self) -> Option<Reserve> {
         self.reserve
     }
 
@@ -79,15 +87,14 @@ impl Window {
     fn drop_details(&mut self, recording: &mut Recording, place: Place) -> usize {
         self.omitted = Omitted { count: self.omitted.count + 1, last: Some(place) };
         let detail = std::mem::take(&mut recording.events[place.0 as usize].detail);
-        let size = detail.len();
-        match (&mut self.reserve, self.room.checked_sub(size)) {
-            (Some(reserve), Some(room)) => {
-                reserve.push((place, detail));
-                self.room = room;
+        match &mut self.reserve {
+            Some(Reserve { text, starts }) if text.len() + detail.len() <= self.room => {
+                starts.push((place, text.len()));
+                text.push_str(&detail);
             }
             _ => self.reserve = None,
         }
-        size
+        detail.len()
     }
 
     /// Faults, restarts and the logs of programs are rare, and a slice may use any of them.
@@ -111,7 +118,7 @@ impl Reader {
     /// then needs no second pass.
     #[must_use]
     pub fn with_reserve(mut self, bytes: usize) -> Reader {
-        self.window.iter_mut().for_each(|window| (window.reserve, window.room) = (Some(Vec::new()), bytes));
+        self.window.iter_mut().for_each(|window| (window.reserve, window.room) = (Some(Reserve::default()), bytes));
         self
     }
 
@@ -128,9 +135,10 @@ impl Recording {
     pub fn focus_on_violation(&mut self, bytes: usize) -> Option<Reader> {
         let reserve = self.reserve.take();
         let mut window = Window::for_violation(self, bytes)?;
-        let Some(reserve) = reserve else { return Some(Reader::with_window(window)) };
-        for (place, detail) in reserve {
-            self.events[place.0 as usize].detail = detail;
+        let Some(Reserve { mut text, starts }) = reserve else { return Some(Reader::with_window(window)) };
+        for (place, start) in starts.into_iter().rev() {
+            self.events[place.0 as usize].detail = text.split_off(start);
+            text.shrink_to_fit(); // Otherwise all details would be in memory twice.
         }
         for place in (0..self.events.len() as u32).map(Place) {
             let has_stop = self.down.binary_search_by_key(&place, |down| down.event).is_ok();
