@@ -1,6 +1,7 @@
 //! `shaketable replay`: replays one seed, and compares a saved case with what was recorded.
 
 use std::io::{self, BufWriter, Write};
+use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -174,8 +175,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     {
         return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
     }
-    let recording = &match record(args, subject, &run, tables) {
-        Ok(recording) => recording,
+    // The process is about to end, and freeing a long recording takes as long as its simulation.
+    let recording = &*match record(args, subject, &run, tables) {
+        Ok(recording) => ManuallyDrop::new(recording),
         Err(why) => return Ok(wrong(&why)),
     };
     let has_failed = matches!(run.verdict, Verdict::Violation(_));

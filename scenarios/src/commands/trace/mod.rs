@@ -5,6 +5,7 @@ mod output;
 mod recorded;
 
 use std::io;
+use std::mem::ManuallyDrop;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
@@ -232,6 +233,8 @@ fn show(args: &Trace, look: &Look, tables: &Tables) -> Result<(), String> {
         return stream(&source, args);
     }
     let (run, part) = record(&source, rehearsal, args, tables)?;
+    // The process is about to end, and freeing a long recording takes as long as its simulation.
+    let run = ManuallyDrop::new(run);
     let (filter, selection) = (filter(&run.recording, args)?, selection(&run.recording.traffic, args)?);
     // Files have no colours.
     let style = if args.out.is_some() { Style::Plain } else { stdout_style(look.color) };
