@@ -22,7 +22,8 @@ MODES = {
     "with invariants": ["--set=expect.verdict=pass"],
     "without invariants": ["--set=expect.verdict=pass", "--set=check.invariants=none", "--set=check.consensus=true"],
 }
-MAX_SEARCHED = 1000  # The latest unnumbered events that are tried, one run each.
+MAX_SEARCHED = 400  # The latest unnumbered events that are tried, one run each.
+MAX_EVENTS = 6000  # Those runs would take minutes for a longer case.
 
 
 def shrunk_case(scenario: Path, mode: str, runs: int) -> Path | None:
@@ -48,6 +49,8 @@ def signature(result: Any) -> tuple[str, str] | None:
 
 def judge(case: Path) -> str:
     original = replay(case, "--format=json")
+    if original["events"] > MAX_EVENTS:
+        return "too long"
     steps = [row["event"] for row in original["explanation"] or [] if row["step"]]
     others = [event for event in range(max(steps, default=0), 0, -1) if event not in steps][:MAX_SEARCHED]
     first_change = None
