@@ -102,11 +102,7 @@ impl ShortRuns {
     pub(super) fn are_due(&self) -> bool {
         let Work { runs, cost } = self.total();
         let share = cost.saturating_add((cost / FADING).saturating_mul(runs));
-        // A full run costs as much as many short patterns, which are two of three short runs.
-        let has_tried_patterns = 2 * runs >= 3 * self.patterns.len() as u64;
-        !(self.is_listed || (self.has_reached(SIZES) && has_tried_patterns))
-            || self.full.cost > share
-            || self.due_stall().is_some()
+        !(self.is_listed || self.has_reached(SIZES)) || self.full.cost > share || self.due_stall().is_some()
     }
 
     /// Returns the run that checks a suspected stall, if the hunt can afford one.
