@@ -196,6 +196,15 @@ fn a_slow_recovery_is_suspected_and_then_cleared() {
 }
 
 #[test]
+fn stated_bounds_judge_neither_short_runs_nor_patterns() {
+    for (name, clients) in [("bounds-short", ""), ("bounds-full", "pause = '90ms'")] {
+        let project = busy_store(name, "", &format!("{clients}\n[expect]\nbounds = ['ops/s >= 20', 'outage <= 50ms']"));
+        let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=1"], 3);
+        assert_has(&text, &["`bounds` in [expect], which applies only to the scenario's own faults"]);
+    }
+}
+
+#[test]
 fn short_runs_keep_what_the_file_states() {
     let project = busy_store("stated", HANGS, "count = 3\n[heal]\nat = '5s'\nwithin = '20s'");
     let hunted = project.json("hunt s.toml --from=0 --runs=1", 1);

@@ -169,6 +169,9 @@ impl Scenario {
     fn without_faults(&self) -> Scenario {
         let lenient = self.with_time_to_recover().unwrap_or_else(|| self.clone());
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..lenient };
+        if self.strategy != Strategy::File {
+            run.plan.remove_bounds();
+        }
         // Operator commands start work that can fail too, such as a compaction.
         run.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
         run.plan.states = false;
