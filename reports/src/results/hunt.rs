@@ -257,7 +257,7 @@ impl Hunted {
         if tried < all {
             return Some(format!("only {} of {} {name} tried", grouped(tried), grouped(all)));
         }
-        (self.remaining_runs > 0).then(|| format!("some {name} need further runs"))
+        (self.remaining_runs > 0).then(|| "some planned runs remain".to_owned())
     }
 
     /// Returns the further keys of `speed`.

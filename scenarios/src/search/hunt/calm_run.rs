@@ -26,6 +26,7 @@ use super::requests::RequestList;
 use super::scheduling::TURN;
 use super::short_run::ShortRun;
 use super::short_runs::ShortRuns;
+use super::short_waits::has_recovered;
 use super::sites::SitePass;
 use super::sources::{Repeat, list_seed};
 use super::state::Lane;
@@ -174,7 +175,7 @@ impl<'a> Hunt<'a> {
         if has_stalled {
             (self.watch)(Event::Phase(&one.describe_calm_stall(&run)));
         }
-        Ok(Some(if run.verdict == Verdict::Pass || (has_stalled && is_short) { one } else { one.with_full_limits() }))
+        Ok(Some(if has_recovered(&run) || (has_stalled && is_short) { one } else { one.with_full_limits() }))
     }
 
     /// Plans the patterns and the pass over the crash sites. If the run without faults has failed,

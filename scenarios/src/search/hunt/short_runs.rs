@@ -114,7 +114,8 @@ impl ShortRuns {
     /// be as long as the short one.
     pub(super) fn remaining_runs(&self, shard: Shard) -> u64 {
         let unlisted = if self.is_listed { 0 } else { 1 + self.patterns.len() };
-        (unlisted + self.patterns.pending(shard).count()) as u64 + self.stalls.remaining_runs()
+        let ladder = if self.is_listed { 0 } else { (self.step * SIZES as u64).saturating_sub(self.total().runs) };
+        ladder.max(self.patterns.pending(shard).count() as u64) + unlisted as u64 + self.stalls.remaining_runs()
     }
 
     /// Counts a short run that has checked no stall.

@@ -31,6 +31,11 @@ fn millis(span: Span) -> u64 {
     (span.as_nanos() / 1_000_000).max(1)
 }
 
+/// Returns whether a run has passed, and a client has seen its recovery within the bound.
+pub(super) fn has_recovered(run: &Run<AnyService>) -> bool {
+    run.verdict == Verdict::Pass && run.coverage.evidence.recovery_unobserved == 0
+}
+
 impl PreparedRun<'_> {
     /// Returns whether a run with lower limits has reached one of them, and has not passed.
     pub(super) fn has_stalled(&self, run: &Run<AnyService>) -> bool {
@@ -63,9 +68,8 @@ impl PreparedRun<'_> {
     /// Says that a stall is no failure yet.
     fn caveat(&self, run: &Run<AnyService>) -> String {
         match self.has_spent_events(run) {
-            true => {
-                "this is no failure; the hunt will repeat the run without that limit, which may take long".to_owned()
-            }
+            true => "this alone is no failure; the hunt will repeat the run without that limit, which may take long"
+                .to_owned(),
             false => format!("this is a failure only if it lasts for the full bound of {}", self.full_wait()),
         }
     }
@@ -76,7 +80,7 @@ impl PreparedRun<'_> {
 }
 
 impl<'a> Hunt<'a> {
-    /// Repeats a run with the full bound, unless it has passed or has a failure whose case stays.
+    /// Repeats a run with the full bound, unless it has recovered or its failure is settled.
     /// A case with a short wait would report a slow recovery of the corrected program.
     pub(super) fn with_verdict_of_full_bound(
         &self,
@@ -85,7 +89,7 @@ impl<'a> Hunt<'a> {
         finished: Finished,
     ) -> Result<(PreparedRun<'a>, Finished), Cancelled> {
         let attempt = &finished.attempt;
-        if one.full_limits.is_none() || attempt.run.verdict == Verdict::Pass || self.is_settled(&one, attempt) {
+        if one.full_limits.is_none() || has_recovered(&attempt.run) || self.is_settled(&one, attempt) {
             return Ok((one, finished));
         }
         // A failure that was found in time must not be lost to the deadline.
