@@ -68,7 +68,7 @@ struct Block<'a> {
 
 fn blocks(page: &str) -> Vec<Block<'_>> {
     let parts: Vec<&str> = page.split("```").collect();
-    let blocks = parts.chunks_exact(2).map(|pair| {
+    let blocks = parts.as_chunks::<2>().0.iter().map(|pair| {
         let (language, body) = pair[1].split_once('\n').expect("a code block has lines");
         Block { before: pair[0], language, body }
     });

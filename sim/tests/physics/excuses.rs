@@ -54,7 +54,7 @@ impl AsyncNode for Service {
         for op in disk.intact() {
             counters.apply(&op);
         }
-        for number in 1.. {
+        for number in 1..=u64::MAX {
             let request = io.request().await;
             let (behind, reads) = (io.now() + Span::secs(1) < io.monotonic(), request.op.action == Action::Read);
             if flaw == Flaw::DropsWrites && number > 20 && !reads {
