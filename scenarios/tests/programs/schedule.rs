@@ -205,6 +205,14 @@ fn stated_bounds_judge_neither_short_runs_nor_patterns() {
 }
 
 #[test]
+fn a_final_check_gets_the_whole_workload() {
+    let project = busy_store("after", "", "");
+    super::rebuilds::edit(&project, "s.toml", "ports =", "test.after = 'false', ports =");
+    let hunted = project.json("hunt s.toml --from=0 --runs=1 --fail-fast", 1);
+    assert_has(&case_text(&project, &hunted["found"][0]), &["count = 4"]);
+}
+
+#[test]
 fn short_runs_keep_what_the_file_states() {
     let project = busy_store("stated", HANGS, "count = 3\n[heal]\nat = '5s'\nwithin = '20s'");
     let hunted = project.json("hunt s.toml --from=0 --runs=1", 1);

@@ -14,7 +14,7 @@ use shaketable_sim::param::Value;
 
 use super::earliest;
 use crate::programs::keys::operations::value_size;
-use crate::programs::keys::search::set_reseeds;
+use crate::programs::keys::search::{set_reseeds, test_key};
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::scenario::auto::sample::scale;
@@ -201,6 +201,10 @@ impl Scenario {
     /// a hunt should begin with them. A file that states faults has chosen what comes first.
     pub(crate) fn saving_of_short_runs(&self) -> Option<u64> {
         if self.runtime.driver() != Driver::Clients || !self.uses_sockets() || self.states_faults() {
+            return None;
+        }
+        // The user's final check may rely on the data of the whole workload.
+        if test_key(&self.config, "after").is_some() {
             return None;
         }
         let short = self.short_form(TYPICAL_SIZE);
