@@ -213,6 +213,15 @@ fn a_final_check_gets_the_whole_workload() {
 }
 
 #[test]
+fn a_run_whose_server_is_ready_too_late_does_not_end_the_hunt() {
+    let project = busy_store("late", "sleep 5", "");
+    super::rebuilds::edit(&project, "s.toml", "ports =", "log.ready = 'is ready', ports =");
+    super::rebuilds::edit(&project, "s.toml", "'10s'", "'20s'");
+    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=3"], 3);
+    assert_has(&text, &["in 3 runs"]);
+}
+
+#[test]
 fn short_runs_keep_what_the_file_states() {
     let project = busy_store("stated", HANGS, "count = 3\n[heal]\nat = '5s'\nwithin = '20s'");
     let hunted = project.json("hunt s.toml --from=0 --runs=1", 1);

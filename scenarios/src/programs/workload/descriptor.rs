@@ -223,8 +223,14 @@ fn hosting(program: &Program) -> Hosting {
         let otherwise = "no node responded to `init` with `init_ok`; each message must be flushed";
         required.push(Requirement { milestone: READY.name, otherwise, needed_for: NeededFor::PassOrStall });
     } else if program.client.is_some() && program.tests.is_none() {
-        let otherwise =
-            "no client program responded; it must write and flush one line for each operation, within `give-up`";
+        let otherwise = match program.operations {
+            Some(_) => {
+                "no operation had a response; the clients must start, and the servers be ready, well before the heal"
+            }
+            None => {
+                "no client program responded; it must write and flush one line for each operation, within `give-up`"
+            }
+        };
         required.push(Requirement { milestone: RESPONSES.name, otherwise, needed_for: NeededFor::PassOrStall });
     }
     // Maelstrom nodes respond with messages, which `on-message` can wait for.

@@ -1,7 +1,7 @@
 //! Takes the result of a run: checks it, saves its failure, and counts it.
 
 use shaketable_reports::{Excess, Notice};
-use shaketable_sim::check::{Indecision, Verdict};
+use shaketable_sim::check::{Abort, Indecision, Verdict};
 use shaketable_sim::result::Diagnosis;
 
 use super::known_failures::has_violated;
@@ -11,7 +11,7 @@ use super::state::Nondeterminism;
 use super::{Hunt, scheduling};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
-use crate::runtime::Cancelled;
+use crate::runtime::{Cancelled, Driver};
 use crate::scenario::Scenario;
 use crate::sweep::case_store::Cases;
 use crate::sweep::excess::ExcessRun;
@@ -131,7 +131,12 @@ impl<'a> Hunt<'a> {
                     lane.excess = lane.excess.take().or_else(save);
                 }
                 Verdict::Inconclusive(Indecision { why, abort, .. }) => {
-                    Notice { abort: *abort, ..Notice::new(1, seed, why) }.add_to(&mut lane.inconclusive)
+                    // Faults can keep a server from becoming ready while the clients run. That says
+                    // nothing about the set-up, so it must not end the hunt.
+                    let has_clients = one.scenario.runtime.driver() == Driver::Clients;
+                    let was_idle = has_clients && run.history.is_empty() && !run.applied.is_empty();
+                    let abort = abort.filter(|abort| !(was_idle && *abort == Abort::CannotSimulate));
+                    Notice { abort, ..Notice::new(1, seed, why) }.add_to(&mut lane.inconclusive)
                 }
             }
         } else {
