@@ -121,5 +121,17 @@ fn samples() -> Vec<(String, Recording, Vec<Place>)> {
 fn timeline(recording: &Recording, places: &[Place]) -> Value {
     let mut text = String::new();
     super::perfetto(recording, places, &mut |part| text += part);
-    serde_json::from_str(&text).unwrap()
+    let mut trace: Value = serde_json::from_str(&text).unwrap();
+    // `serde_json` can misread the last digit of a fraction, which Perfetto does not.
+    for key in ["ts", "dur"] {
+        let member = format!(",\"{key}\":");
+        let times = text.split(&member).skip(1).map(|rest| rest.split([',', '}']).next().unwrap());
+        let entries = trace["traceEvents"].as_array_mut().unwrap().iter_mut();
+        for (time, written) in entries.filter_map(|entry| entry.get_mut(key)).zip(times) {
+            if time.is_f64() {
+                *time = written.parse::<f64>().unwrap().into();
+            }
+        }
+    }
+    trace
 }
