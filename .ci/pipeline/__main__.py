@@ -54,6 +54,7 @@ def main() -> int:
         jobs = len(os.sched_getaffinity(0)) + 1
         steps = with_dependencies(args.only or [step.name for step in STEPS if args.all or not step.is_nightly])
         results = runner.run(steps, Passes(cache / "passed", copy), jobs=jobs, force=args.force)
+        print(runner.failures(results, copy), end="")
     print(runner.table(results, time.monotonic() - started))
     if others := [name for name in names if name not in results]:
         print(f"not run, but part of `make ci`: {', '.join(others)}")

@@ -11,6 +11,8 @@ from pathlib import Path
 
 from .step import Passes, Step
 
+REPEATED_LINES = 20
+
 
 class Status(Enum):
     PASSED = "passed"
@@ -76,10 +78,14 @@ def run(steps: list[Step], passes: Passes, *, jobs: int, force: bool) -> dict[st
             results[job.step.name] = Result(Status.INTERRUPTED, time.monotonic() - job.started)
 
 
+def log_of(name: str, checkout: Path) -> Path:
+    return checkout / f"target/ci/{name}.log"
+
+
 def start(step: Step, passes: Passes) -> Job:
     # A forced run that fails must not leave the earlier pass behind.
     passes.discard(step)
-    log = passes.checkout / f"target/ci/{step.name}.log"
+    log = log_of(step.name, passes.checkout)
     log.parent.mkdir(parents=True, exist_ok=True)
     step.omissions(passes.checkout).write_text("")
     print(f"==> {step.name}: started, with its output in {log}", flush=True)
@@ -106,6 +112,15 @@ def finish(job: Job, cpu_seconds: float, passes: Passes) -> Result:
     if status is Status.PASSED:
         passes.add(job.step, omissions)
     return result
+
+
+def failures(results: dict[str, Result], checkout: Path) -> str:
+    """Repeats the end of each failed step's output, because a reader of a long log may see only its last lines."""
+    lines = []
+    for name in (name for name, result in results.items() if result.status is Status.FAILED):
+        lines.append(f"==> {name}: FAILED, and its output ends with:")
+        lines += log_of(name, checkout).read_text(errors="replace").splitlines()[-REPEATED_LINES:]
+    return "".join(f"{line}\n" for line in lines)
 
 
 def table(results: dict[str, Result], wall_seconds: float) -> str:

@@ -104,6 +104,13 @@ class PipelineTest(unittest.TestCase):
             results = runner.run([step], Passes(self.root / "passed", self.copy), jobs=1, force=False)
             self.assertRegex(runner.table(results, 0), f"{status.value}\n +not tested: Go: no compiler\n")
 
+    def test_the_summary_repeats_the_end_of_a_failed_step(self) -> None:
+        checkout.update(self.source, self.copy)
+        steps = [Step("good", "echo fine"), Step("bad", "seq 100; false")]
+        results = runner.run(steps, Passes(self.root / "passed", self.copy), jobs=1, force=False)
+        expected = ["==> bad: FAILED, and its output ends with:", *map(str, range(81, 101))]
+        self.assertEqual(runner.failures(results, self.copy).splitlines(), expected)
+
     def test_a_library_that_the_tests_compile_again_is_reported(self) -> None:
         self.write("shared/Cargo.toml", 'package = { name = "shared", edition = "2024" }\nfeatures.more = []')
         self.write("shared/src/lib.rs", "")
