@@ -1,5 +1,6 @@
 //! Test helpers: scripted protocols, a runner of fuzz targets and a schema validator.
 
+pub(crate) mod counting;
 pub(crate) mod fakes;
 pub(crate) mod fuzz;
 pub(crate) mod json_schema;

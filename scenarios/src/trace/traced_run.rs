@@ -387,51 +387,22 @@ fn bug_doc(recording: &Recording, tables: &Tables) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicU64, Ordering};
-
-    use shaketable_sim::protocol::{ProtocolType, Setting};
-    use shaketable_sim::trace::LineSink;
-    use shaketable_sim::world::Watch;
+    use std::sync::atomic::Ordering;
 
     use super::*;
     use crate::execution::runner::{Outputs, unlimited};
-    use crate::runtime::{RunCost, Runtime};
-    use crate::testing::fakes::{Folder, scenario};
-
-    /// Counts its executions, which are cached like those of programs.
-    struct Costly(AtomicU64);
-
-    impl Runtime for Costly {
-        fn execute(
-            &self,
-            protocol: &ProtocolType,
-            setting: &Setting<'_>,
-            watch: Option<&dyn Watch>,
-            trace: Option<LineSink<'_>>,
-        ) -> Run<AnyService> {
-            self.0.fetch_add(1, Ordering::Relaxed);
-            protocol.execute(setting, watch, trace)
-        }
-
-        fn cost(&self) -> RunCost {
-            RunCost::Seconds
-        }
-
-        fn cache_key(&self, setting: &Setting<'_>) -> Option<String> {
-            Some(format!("trace file {}", setting.seed))
-        }
-    }
+    use crate::testing::counting::counted;
+    use crate::testing::fakes::Folder;
 
     #[test]
     fn the_trace_file_of_a_costly_run_comes_from_its_repetition() {
-        static RUNTIME: Costly = Costly(AtomicU64::new(0));
-        let (folder, scenario) = (Folder::new("trace-cached"), Scenario { runtime: &RUNTIME, ..scenario("fake", "") });
+        let (folder, (runtime, scenario)) = (Folder::new("trace-cached"), counted("trace file"));
         let (path, subject, seed) = (folder.write("trace.ndjson", "old"), Subject::own(&scenario), Seed(3));
         subject.twice(seed, Outputs::TRACE);
         let (mut file, tables) = (TraceFile::create(&path).unwrap(), Tables::shipped());
         unlimited(record_cached(Runner::UNLIMITED, subject, seed, Keep::FOR_PAGE, &tables, Some(&mut file)));
         file.finish().unwrap();
-        assert_eq!(RUNTIME.0.load(Ordering::Relaxed), 2);
+        assert_eq!(runtime.executions.load(Ordering::Relaxed), 2);
         let mut expected = String::new();
         trace(subject, seed, &mut |line| expected += &(line.to_json() + "\n"));
         assert_eq!(std::fs::read_to_string(path).unwrap(), expected);

@@ -1,53 +1,10 @@
 //! Tests of the runner and its cache, with a runtime that counts its executions.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use shaketable_sim::protocol::{ProtocolType, Setting};
-use shaketable_sim::result::Run;
-use shaketable_sim::world::Watch;
-
 use super::*;
-use crate::runtime::Runtime;
-use crate::testing::fakes::scenario;
-
-#[derive(Default)]
-struct Counting {
-    /// Keeps the tests apart, because they share the cache.
-    name: &'static str,
-    executions: AtomicU64,
-    has_changed: AtomicBool,
-}
-
-impl Runtime for Counting {
-    fn execute(
-        &self,
-        protocol: &ProtocolType,
-        setting: &Setting<'_>,
-        watch: Option<&dyn Watch>,
-        trace: Option<LineSink<'_>>,
-    ) -> Run<AnyService> {
-        self.executions.fetch_add(1, Ordering::Relaxed);
-        protocol.execute(setting, watch, trace)
-    }
-
-    fn cost(&self) -> RunCost {
-        RunCost::Seconds
-    }
-
-    fn cache_key(&self, setting: &Setting<'_>) -> Option<String> {
-        Some(format!("{} {}", self.name, setting.seed))
-    }
-
-    fn has_changed_inputs(&self) -> bool {
-        self.has_changed.load(Ordering::Relaxed)
-    }
-}
-
-fn counted(name: &'static str) -> (&'static Counting, Scenario) {
-    let runtime = &*Box::leak(Box::new(Counting { name, ..Counting::default() }));
-    (runtime, Scenario { runtime, ..scenario("fake", "") })
-}
+use crate::testing::counting::{Counting, counted};
 
 /// Returns whether an experiment was executed.
 fn executes((runtime, scenario): &(&Counting, Scenario), seed: u64, purpose: Purpose, outputs: Outputs) -> bool {
