@@ -177,3 +177,56 @@ fn a_permanent_crash_counts_against_the_limit_on_lost_disks() {
     assert_eq!(result["outcomes"]["violated"], 0, "{result}");
     assert!(result.to_string().contains("including those of nodes that stay down"), "{result}");
 }
+
+/// Networks on which no Raft cluster can recover.
+const HOPELESS: [&str; 2] = ["loss = '80%'", "delay = '2s'"];
+
+fn on_network(network: &str, rest: &str) -> String {
+    format!("protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '0..1'\nnetwork.{network}\n{rest}")
+}
+
+#[test]
+fn a_hopeless_network_is_excused_with_any_recovery_bound() {
+    for network in HOPELESS {
+        for heal in ["heal.within = '4s'", "heal.within = '5s'", ""] {
+            let excused = result("hopeless", &on_network(network, heal));
+            assert_eq!(excused["outcome"], "assumption-exceeded", "{network} {heal}: {excused}");
+        }
+    }
+}
+
+#[test]
+fn a_case_that_predates_the_excuse_for_its_network_keeps_its_violation() {
+    for network in HOPELESS {
+        let found = result("hopeless-found", &on_network(network, "heal = {}\ncheck.beyond-assumptions = true"));
+        let page = std::path::Path::new(found["violations"][0]["page"].as_str().expect("a path"));
+        let case = std::fs::read_to_string(page.with_extension("toml")).expect("the case");
+        let new = case.replace("beyond-assumptions = true\n", "");
+        let old = new.replace("stated-checks = true\n", "");
+        for (text, code) in [(new, 4), (old, 1)] {
+            let output = shaketable(&["replay", &file(&folder("hopeless-case"), "case.toml", &text)]);
+            assert_eq!(output.code, Some(code), "{text}\n{}{}", output.stdout, output.stderr);
+        }
+    }
+}
+
+#[test]
+fn clocks_that_start_or_drift_beyond_the_bound_of_the_last_writer_are_excused() {
+    let scenario = |protocol: &str, clock: &str| {
+        format!(
+            "protocol = '{protocol}'\nnodes = 5\nduration = '8s'\nseeds = '0..5'\nclock.{clock}\n\
+             dynamo.versions.clock-bound = '110ms'\n\
+             fault = [{{ partition = {{ groups = [['n1', 'n2'], ['n3', 'n4', 'n5']], at = '1500ms', for = '3s' }} }}]"
+        )
+    };
+    for clock in ["offset = ['-1s', '+1s']", "drift = '20%'"] {
+        let excused = result("skew", &scenario("dynamo", clock));
+        assert_eq!(excused["outcome"], "assumption-exceeded", "{excused}");
+        assert!(
+            excused["assumption-exceeded"]["why"].to_string().contains("the fault model allows 110ms"),
+            "{excused}"
+        );
+    }
+    let within = result("skew", &scenario("dynamo/lww-skewed-clock", "offset = ['-50ms', '+50ms']"));
+    assert_eq!(within["outcome"], "violated", "{within}");
+}

@@ -30,13 +30,17 @@ pub(super) const DIALS: &[TunableParam] = &[
 /// - any clocks, unless the last writer wins;
 /// - messages of any delay that is shorter than the grace of tombstones.
 pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
-    let by_clocks = matches!(args.get("versions"), Some(Value::Table(_)));
+    let skew = match args.get("versions") {
+        Some(Value::Table(last_writer_wins)) => Some(last_writer_wins.span("clock-bound")),
+        _ => None,
+    };
     FaultModel {
         disks: (args.count("write-quorum") as usize - 1).min((plan.nodes - 1) / 2),
         // Indirect probes keep an owner alive that a coordinator cannot reach, so none stands in.
         for_ever: !plan.faults.iter().any(|fault| fault.is_permanent_partial_cut()),
-        drift: if by_clocks { Ppm::ZERO } else { Ppm::percent(20) },
-        jumps: !by_clocks,
+        drift: if skew.is_some() { Ppm::ZERO } else { Ppm::percent(20) },
+        jumps: skew.is_none(),
+        skew,
         under_way: args.get("tombstone-grace").map(|_| args.span("tombstone-grace")),
         leaders: false,
         patience: args.spans("retry").1.times(3),

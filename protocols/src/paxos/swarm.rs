@@ -52,6 +52,7 @@ pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         for_ever: true,
         drift: if leases { args.odds("clock-bound").beyond(plan.clock.drift) } else { Ppm::percent(20) },
         jumps: !leases,
+        skew: None,
         under_way: None,
         leaders: true,
         patience: args.spans("election-timeout").1,

@@ -61,6 +61,7 @@ pub(crate) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         for_ever: (args.choice("elections") == "pre-vote" || !deaf) && !is_unstable,
         drift: if leases { args.odds("clock-bound").beyond(plan.clock.drift) } else { Ppm::percent(20) },
         jumps: !leases,
+        skew: None,
         under_way: None,
         leaders: true,
         patience: args.spans("election-timeout").1,

@@ -21,6 +21,7 @@ pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         for_ever: true,
         drift: Ppm::percent(20),
         jumps: true,
+        skew: None,
         under_way: None,
         leaders: false,
         patience: args.spans("retry").1,

@@ -1,6 +1,7 @@
 //! The settings of saved cases that are older than a key, and so lack it.
 
 use shaketable_sim::param::{Args, Raw, RawKind, Value};
+use shaketable_sim::plan::swarm::FaultModel;
 use shaketable_sim::plan::{LongRuns, Plan};
 
 /// The types of the faults that can exceed the default fault model without being permanent.
@@ -57,7 +58,17 @@ pub(crate) fn apply(case: &Raw, has_default_fault_model: bool, plan: &mut Plan) 
     }
 }
 
-/// Does the same for the parameters of its protocol.
+/// Keeps the violation of a case that was saved when only faults could exceed a fault model, and
+/// not the network, the disks or the clocks themselves. Programs have no `model` for these.
+pub(crate) fn apply_to_environment(case: &Raw, model: Option<&FaultModel>, plan: &mut Plan) {
+    let may_exceed = plan.is_too_lossy_to_recover()
+        || model.is_some_and(|model| plan.typical_round_trip() > model.patience || model.skew.is_some());
+    if may_exceed && case.get("recorded").is_some_and(predates_rules) {
+        plan.check.beyond_assumptions.get_or_insert(true);
+    }
+}
+
+/// Gives the parameters of a case's protocol the behaviour that it was saved with.
 pub(crate) fn apply_to_config(case: &Raw, config: &mut Args) {
     // Before rings had a load factor, the placement seed moved only keys.
     if case.get("ring").is_some()

@@ -77,6 +77,7 @@ pub(crate) fn tolerates_all(_: &Args, _: &Plan) -> FaultModel {
         for_ever: true,
         drift: Ppm::ZERO,
         jumps: false,
+        skew: None,
         under_way: None,
         leaders: false,
         patience: Span::millis(100),

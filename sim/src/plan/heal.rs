@@ -1,9 +1,12 @@
 //! The end of the faults, and the time for recovery: `[heal]`.
 
 use super::{Plan, stated};
-use crate::base::time::{Instant, Span};
+use crate::base::time::{Instant, Ppm, Span};
 use crate::faults::{PlannedFault, Start};
 use crate::param::{Args, DefaultValue, Param, Shape, Value};
+
+/// From this loss rate on, most round trips fail.
+const HEAVY_LOSS: Ppm = Ppm::percent(30);
 
 /// `[heal]`.
 pub static HEAL: &[Param] = &[
@@ -114,6 +117,18 @@ impl Plan {
     #[doc(hidden)]
     pub fn has_permanent_failure(&self) -> bool {
         self.faults.iter().any(|fault| fault.permanent && !is_distance(fault))
+    }
+
+    /// Returns whether the network itself loses so much that no recovery bound applies.
+    #[doc(hidden)]
+    pub fn is_too_lossy_to_recover(&self) -> bool {
+        self.network.loss >= HEAVY_LOSS
+    }
+
+    /// Returns the usual time for a request, a sync and the response, without faults.
+    #[doc(hidden)]
+    pub fn typical_round_trip(&self) -> Span {
+        self.network.delay.typical().times(2) + self.disk.sync.typical()
     }
 
     /// Returns the longest delay that the environment adds to a link or a disk.

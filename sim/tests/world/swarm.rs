@@ -19,6 +19,7 @@ fn bold() -> FaultModel {
         for_ever: true,
         drift: Ppm::percent(3),
         jumps: true,
+        skew: None,
         under_way: None,
         leaders: true,
         patience: Span::millis(100),

@@ -3,7 +3,6 @@
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::{Raw, RawKind, Value};
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::protocol::ProtocolType;
 
 use super::safeguards::set_default;
 use super::sections::Sections;
@@ -86,11 +85,10 @@ impl Parser<'_> {
     }
 
     /// Lengthens the default bound for a protocol whose own timeouts are about as long.
-    pub(super) fn outlast_timeouts(&self, protocol: &ProtocolType, sections: &Sections, plan: &mut Plan) {
+    pub(super) fn outlast_timeouts(&self, timeout: Option<Span>, plan: &mut Plan) {
         let is_stated = ["within", "extend-to"].iter().any(|key| self.key_in("heal", key).is_some());
-        if !is_stated && !self.runs_programs() && self.errors.is_empty() {
-            let needed = protocol.tolerated_faults(&sections.config, plan).patience.times(ELECTIONS);
-            plan.set_extend_to(plan.recovery_bound(false).map(|bound| bound.max(needed)));
+        if let (Some(timeout), false) = (timeout, is_stated) {
+            plan.set_extend_to(plan.recovery_bound(false).map(|bound| bound.max(timeout.times(ELECTIONS))));
         }
     }
 

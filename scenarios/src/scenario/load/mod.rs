@@ -152,7 +152,10 @@ impl Parser<'_> {
                 .all(|(key, _)| *key != "heal")
         });
         self.validate_with_protocol(protocol, &sections.config, &plan, (workload, script.as_deref()));
-        self.outlast_timeouts(protocol, &sections, &mut plan);
+        let has_model = !self.runs_programs() && self.errors.is_empty();
+        let model = has_model.then(|| protocol.tolerated_faults(&sections.config, &plan));
+        self.outlast_timeouts(model.as_ref().map(|model| model.patience), &mut plan);
+        case_defaults::apply_to_environment(self.root, model.as_ref(), &mut plan);
         let (expect, seeds) = expected?;
         let mut scenario = Scenario {
             path: path.to_owned(),

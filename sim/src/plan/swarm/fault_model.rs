@@ -28,6 +28,8 @@ pub struct FaultModel {
     pub drift: Ppm,
     /// Whether clocks may jump.
     pub jumps: bool,
+    /// The maximum by which two clocks may differ; any amount if `None`.
+    pub skew: Option<Span>,
     /// How long a message may be in flight; any time if `None`.
     pub under_way: Option<Span>,
     /// Whether the protocol elects leaders.
@@ -49,6 +51,7 @@ impl Default for FaultModel {
             for_ever: false,
             drift: Ppm::percent(1),
             jumps: false,
+            skew: None,
             under_way: None,
             leaders: false,
             patience: Span::millis(300),
@@ -85,6 +88,13 @@ impl FaultModel {
     #[must_use]
     pub fn clock_jumps(mut self) -> Self {
         self.jumps = true;
+        self
+    }
+
+    /// No two clocks differ by more than this.
+    #[must_use]
+    pub fn clocks_within(mut self, skew: Span) -> Self {
+        self.skew = Some(skew);
         self
     }
 

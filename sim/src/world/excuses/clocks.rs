@@ -6,8 +6,10 @@ use crate::base::sorted::Set;
 use crate::base::text::and_more;
 use crate::base::time::{Instant, Ppm, Span};
 use crate::check::{Verdict, Violation};
+use crate::machine::clock::Clock;
 use crate::node::Excess;
 use crate::world::Core;
+use crate::world::machine::Machine;
 use crate::world::operations::Responses;
 
 /// A jump of a clock, or a period of drift.
@@ -119,9 +121,30 @@ impl Core<'_> {
         let Verdict::Violation(violation) = &*verdict else { return None };
         match (self.traits.clock_bound, violation.check) {
             (Some(bound), "linearizability" | "isolation" | "consistency") => self.stale_read_excuse(bound, verdict),
-            (None, _) | (_, "liveness") => self.clock_model_excuse(violation),
+            (None, _) | (_, "liveness") => self.clock_model_excuse(violation).or_else(|| self.skew_excuse(violation)),
             (Some(_), _) => None,
         }
+    }
+
+    /// Blames the offsets and the own drift of the clocks, if they have exceeded the model's skew.
+    fn skew_excuse(&self, violation: &Violation) -> Option<Excuse> {
+        let bound = self.model?.skew?;
+        let widest = |at: Instant| {
+            let own_reading = |machine: &Machine| Clock::new(machine.own_offset, machine.own_drift).read(at);
+            let readings = || self.machines.iter().map(own_reading).zip(NodeId::all(self.plan.nodes));
+            let ((early, behind), (late, ahead)) = (readings().min()?, readings().max()?);
+            Some((late.since(early), ahead, behind, at))
+        };
+        // The differences change at constant rates, so they are greatest at the start or the end.
+        let (skew, ahead, behind, at) = widest(Instant::ZERO).max(widest(violation.came.unwrap_or(violation.at)))?;
+        (skew > bound).then(|| Excuse {
+            why: format!(
+                "with `offset` and `drift` in [clock], the clock of {ahead} was {skew} ahead of that of {behind} at \
+                 {at}; the fault model allows {bound}"
+            ),
+            remedies: vec![Remedy::SynchronizeClocks],
+            only_explains: false,
+        })
     }
 
     fn clock_model_excuse(&self, violation: &Violation) -> Option<Excuse> {

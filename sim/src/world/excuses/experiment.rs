@@ -85,7 +85,10 @@ impl Core<'_> {
         let Some(excuse) = excuse else { return planned.iter().filter(|fault| fault.permanent).cloned().collect() };
         let blamed = |remedy: &Remedy| match *remedy {
             Remedy::Remove(index) | Remedy::LimitDrift(index, _) => Some(planned[self.injector.origin(index)].clone()),
-            Remedy::LimitBaseDrift(_) | Remedy::LimitBaseDelay(_) | Remedy::LimitBaseLoss => None,
+            Remedy::LimitBaseDrift(_)
+            | Remedy::SynchronizeClocks
+            | Remedy::LimitBaseDelay(_)
+            | Remedy::LimitBaseLoss => None,
         };
         excuse.remedies.iter().filter_map(blamed).collect()
     }
@@ -243,8 +246,9 @@ impl Core<'_> {
             || (excludes_membership_changes(&self.traits, self.model)
                 && plan.faults.iter().any(|fault| fault.kind.name == RECONFIGURE))
             || self.traits.clock_bound.is_some_and(|bound| plan.clock.drift > bound)
+            || self.model.is_some_and(|model| model.skew.is_some())
             || self.slowness_excuse().is_some()
-            || self.is_too_lossy_to_recover()
+            || plan.is_too_lossy_to_recover()
     }
 }
 
@@ -260,6 +264,7 @@ fn remedied(plan: &Plan, injected: &[InjectedFault], remedies: &[Remedy]) -> Pla
             }
             Remedy::Remove(index) | Remedy::LimitDrift(index, _) => faults[index] = None,
             Remedy::LimitBaseDrift(limit) => plan.clock.drift = limit,
+            Remedy::SynchronizeClocks => (plan.clock.offset, plan.clock.drift) = ((0, 0), Ppm::ZERO),
             Remedy::LimitBaseDelay(limit) => {
                 let delays = [&mut plan.network.delay, &mut plan.network.client_delay, &mut plan.disk.sync];
                 for delay in delays.into_iter().filter(|delay| delay.typical() > limit) {

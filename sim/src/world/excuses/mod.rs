@@ -23,9 +23,10 @@
 //!   history must be correct without those reads.
 //! - Earlier clock error beyond the fault model explains a liveness violation. It explains any
 //!   violation if the protocol tolerates no jumps and has no clock bound.
+//! - Clocks that differ by more than the model's skew even without faults explain any violation.
 //! - An effective permanent fault explains liveness violations, and invariants that are checked
 //!   after the heal, if it degrades a node or link, or if it is a cut that the model excludes.
-//! - So does a network that loses most round trips, under the default recovery bound.
+//! - So does a network that loses most round trips.
 //! - So does a network or a disk on which a typical round trip outlasts the protocol's timeout.
 //! - An effective permanent cut also explains those invariants if it leaves the leader too few of
 //!   the other nodes, such as chunk servers.
@@ -80,6 +81,8 @@ enum Remedy {
     LimitDrift(usize, Ppm),
     /// Limits the drift that clocks have without faults.
     LimitBaseDrift(Ppm),
+    /// Removes the offsets and the drift that clocks have without faults.
+    SynchronizeClocks,
     /// Limits the time that messages and syncs take without faults.
     LimitBaseDelay(Span),
     /// Limits the loss that the network has without faults to that of a healthy link.
@@ -174,7 +177,7 @@ impl Core<'_> {
         if violation.check != "liveness" && !(violation.check == "invariant" && healed.invariant_failed) {
             return None;
         }
-        if self.is_too_lossy_to_recover() {
+        if self.plan.is_too_lossy_to_recover() {
             let loss = self.plan.network.loss;
             let why =
                 format!("the network loses {loss} of the messages even after the heal, so no recovery bound applies");
@@ -197,8 +200,7 @@ impl Core<'_> {
 
     /// Blames the network and the disks of a protocol, if they are too slow even without faults.
     fn slowness_excuse(&self) -> Option<Excuse> {
-        let round_trip = self.plan.network.delay.typical().times(2) + self.plan.disk.sync.typical();
-        let timeout = self.patience();
+        let (round_trip, timeout) = (self.plan.typical_round_trip(), self.patience());
         (self.hosted.is_none() && round_trip > timeout).then(|| Excuse {
             why: format!(
                 "with `delay` in [network] and `sync` in [disk], a round trip takes about {round_trip} and outlasts \

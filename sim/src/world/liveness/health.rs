@@ -20,9 +20,6 @@ use crate::world::hosted::demands_recovery;
 /// The highest loss rate of a healthy link.
 pub(in crate::world) const MILD_LOSS: Ppm = Ppm::percent(5);
 
-/// From this loss rate on, most round trips fail.
-const HEAVY_LOSS: Ppm = Ppm::percent(30);
-
 /// The size of a small message in bytes, for costs that depend on size.
 const SMALL: u64 = 100;
 
@@ -144,11 +141,6 @@ impl Core<'_> {
     /// Returns the time after which a node gives up on another.
     pub(in crate::world) fn patience(&self) -> Span {
         self.model.map_or(FaultModel::default().patience, |model| model.patience)
-    }
-
-    /// Returns whether the network itself loses so much that the default bound does not apply.
-    pub(in crate::world) fn is_too_lossy_to_recover(&self) -> bool {
-        self.recovery.is_lenient && self.plan.network.loss >= HEAVY_LOSS
     }
 
     /// Returns the most latency that faults may add to a healthy node or link.
