@@ -177,13 +177,24 @@ fn many_undecided_seeds_meet_no_bound() {
 }
 
 #[test]
-fn writes_alone_test_no_consistency() {
-    let result = |clients: &str| {
-        let scenario =
-            format!("protocol = 'raft'\nnodes = 3\nduration = '2s'\nclients = {{ workload = 'register', {clients} }}");
-        check(&row(&project("law-writes", &scenario), "run s.toml --seed=0"), "linearizability")["result"].clone()
+fn writes_alone_are_read_back() {
+    let scenario = |protocol: &str, clients: &str, fault: &str| {
+        let scenario = format!(
+            "protocol = '{protocol}'\nnodes = 3\nduration = '2s'\nclients = {{ workload = 'register', {clients} }}\n\
+             check.invariants = 'none'\nfault = [{fault}]"
+        );
+        project("law-writes", &scenario)
     };
-    assert_eq!(result("script = ['c1 1s write k1 1']"), "not-checked");
-    assert_eq!(result("reads = 0"), "not-checked");
-    assert_eq!(result("script = ['c1 1s write k1 1', 'c1 1500ms read k1']"), "held");
+    let outage = "{ crash = { node = 'all', at = '1500ms', for = '50ms', max-down = 'any', disk = 'lose-unsynced' } }";
+    let stalled = format!("{{ slow-disk = {{ node = 'all', by = '1s', at = '900ms', for = '1s' }} }}, {outage}");
+    for clients in ["script = ['c1 1s write k1 1']", "reads = 0, until = '1200ms'"] {
+        let correct = row(&scenario("paxos", clients, outage), "run s.toml --seed=0");
+        assert_eq!(check(&correct, "linearizability")["result"], "held", "{correct}");
+        let report = text(&scenario("paxos/acks-before-sync", clients, &stalled), "run s.toml --seed=0", 1);
+        assert_has(&report, &["linearizability/read"]);
+    }
+    // No read is sent if a fault may hide the only copy.
+    let lasting = "{ crash = { node = 'n3', at = '1500ms', permanent = true } }";
+    let unread = row(&scenario("paxos", "reads = 0", lasting), "run s.toml --seed=0");
+    assert_eq!(check(&unread, "linearizability")["result"], "not-checked", "{unread}");
 }

@@ -1,4 +1,5 @@
-//! At the level `eventual`, checks that the cluster at rest has [lost](lost_writes) no write.
+//! At the level `eventual`, checks that the cluster at rest has [lost](lost_writes) no write. At
+//! other levels, the same reads give a history of only writes something to check.
 //!
 //! The clients of programs have final reads. Other clients read every written key here, and repeat
 //! each read that lacks a write, at other nodes and at doubling intervals, until the bound.
@@ -32,6 +33,13 @@ impl Core<'_> {
         self.plan.level() == Some(EVENTUAL) && !self.plan.disables(SIGNATURE)
     }
 
+    /// Returns whether keys were written, and the history is checked although it has no read.
+    fn has_unread_writes(&self) -> bool {
+        self.plan.check.linearizable
+            && !(0..self.operations.len()).any(|index| self.operations.get(index).is_read)
+            && !self.find_lost_writes().open.is_empty()
+    }
+
     /// Returns why a correct store may lack a write that only some of its nodes had.
     fn audit_obstacle(&self) -> Option<&'static str> {
         let has_loss = |node| self.has_lost_data(node) || self.loss_faults(node).next().is_some();
@@ -49,7 +57,8 @@ impl Core<'_> {
     pub(super) fn check_at_rest(&mut self, since: Instant) -> Option<Instant> {
         if self.recovery.audit.since.is_none() {
             let next = self.compare_at_rest(since);
-            if next.is_some() || self.verdict.is_some() || !self.audits_writes() || self.audit_obstacle().is_some() {
+            let needs_reads = || (self.audits_writes() || self.has_unread_writes()) && self.audit_obstacle().is_none();
+            if next.is_some() || self.verdict.is_some() || !needs_reads() {
                 return next;
             }
             self.close_figures();
