@@ -344,7 +344,7 @@ fn lines_fit_a_narrow_terminal_and_lose_no_word() {
 #[cfg(unix)]
 fn a_file_name_sends_no_command_to_the_terminal() {
     let directory = folder("escapes");
-    let name = "a\x1b[2J\x1b[35m.toml";
+    let name = "a\x1b[2J\x1b[35m\r\x07\u{9b}.toml";
     file(&directory, name, "protocol = 'raft'\nnodes = 1\nduration = '500ms'\nseeds = '0..1'");
     let output = |args: &[&str]| {
         let output = command(args).current_dir(&directory).output().expect("it runs");
@@ -352,8 +352,10 @@ fn a_file_name_sends_no_command_to_the_terminal() {
     };
     for args in [&["run", name][..], &["replay", name, "--seed=0"], &["check", name], &["list", "scenarios", "."]] {
         let text = output(args);
-        assert!(text.contains("[2J") && !text.contains('\x1b'), "{args:?}: {text:?}");
+        assert!(text.contains("[2J") && !text.contains(['\x1b', '\r', '\x07', '\u{9b}']), "{args:?}: {text:?}");
     }
+    let json = command(&["run", name, "--format=json"]).current_dir(&directory).output().expect("it runs").stdout;
+    assert_eq!(serde_json::from_slice::<serde_json::Value>(&json).expect("JSON")["scenarios"][0]["name"], name);
     let coloured = output(&["run", name, "--color=always"]);
     assert!(coloured.contains("\x1b[32mpass") && !coloured.contains("\x1b[2J"), "{coloured:?}");
 }

@@ -51,14 +51,25 @@ fn style(when: When, terminal: bool) -> Style {
     style
 }
 
-/// Spells out each escape character, unless it only selects a colour. Messages quote file names and
-/// other input, which must not send commands to the terminal.
+/// Spells out each control character, unless it is a tab, ends a line or selects a colour. Messages
+/// quote file names and other input, which must not send commands to the terminal. JSON and TOML
+/// read the same text from that spelling.
 fn without_commands(text: &str, has_colours: bool) -> Cow<'_, str> {
-    let Some((first, rest)) = text.split_once('\x1b') else { return text.into() };
     let is_colour = |code: &str| code.trim_start_matches(|it: char| it.is_ascii_digit() || it == ';').starts_with('m');
-    let escape =
-        |after: &str| if has_colours && after.strip_prefix('[').is_some_and(is_colour) { "\x1b" } else { r"\u{1b}" };
-    [first].into_iter().chain(rest.split('\x1b').flat_map(|after| [escape(after), after])).collect()
+    let is_harmless = |control: char, after: &str| match control {
+        '\t' | '\n' => true,
+        '\r' => after.starts_with('\n'),
+        _ => control == '\x1b' && has_colours && after.strip_prefix('[').is_some_and(is_colour),
+    };
+    let (mut shown, mut copied) = (String::new(), 0);
+    for (start, control) in text.char_indices().filter(|(_, letter)| letter.is_control()) {
+        let end = start + control.len_utf8();
+        if !is_harmless(control, &text[end..]) {
+            shown += &format!("{}\\u{:04x}", &text[copied..start], u32::from(control));
+            copied = end;
+        }
+    }
+    if copied == 0 { text.into() } else { (shown + &text[copied..]).into() }
 }
 
 /// Returns the width of stdout, if it has one. As POSIX has it, `COLUMNS` overrides the terminal if
