@@ -350,7 +350,7 @@ fn mistakes_are_refused_with_their_position() {
         ("\"register\"", "\"files\"", "this interface has no workload `files`"),
         ("\"400ms\"", "\"1s\"\n[[fault]]\ncampaign = { node = \"n1\", at = \"1s\" }", "`campaign` does not apply"),
         ("\"400ms\"", "\"1s\"\n[[fault]]\nupgrade = { node = \"n1\", at = \"1s\" }", "needs a second command"),
-        ("\"400ms\"", "\"1s\"\n[[fault]]\ncrash = { node = \"n1\", at = \"4s\" }", "heal at 60% of the duration"),
+        ("\"400ms\"", "\"1s\"\n[[fault]]\ncrash = { node = \"n1\", at = \"5s\" }", "end before the run does"),
     ] {
         let report = project.run(&STORE.replace(from, to), 2);
         assert!(report.contains(message) && report.contains("s.toml:"), "{report}");

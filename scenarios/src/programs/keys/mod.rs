@@ -187,7 +187,7 @@ pub(crate) static PARAMS: &[Param] = &[
     Param::flag(
         "heal",
         true,
-        "if the scenario has no [heal] table, end the faults at 60% of the duration, and check the recovery",
+        "if the scenario has no [heal] table, give it an empty one, which ends the faults and checks the recovery",
     ),
     Param::choice(
         FILE_SYSTEM,

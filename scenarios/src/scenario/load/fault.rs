@@ -360,7 +360,7 @@ impl Parser<'_> {
                 self.error(raw.error(format!("{at} is after the end of the run at {end}")));
             } else if let Some(heal) = heal.filter(|heal| at > *heal || (at == *heal && name == "at" && !permanent)) {
                 let error = raw.error(format!("{at} is not before the heal at {heal}, which ends all faults"));
-                let help = "without a `[heal]` table, program scenarios heal at 60% of the duration";
+                let help = "the faults of programs end before the run does; raise `duration`";
                 self.error(if self.root.get("heal").is_none() { error.help(help) } else { error });
             }
         }

@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
-use shaketable_sim::base::time::Span;
 use shaketable_sim::faults::FaultType;
 use shaketable_sim::faults::hosted::HOSTED_FAULTS;
-use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, suggest};
+use shaketable_sim::param::{Entry, Param, ParamError, Raw, RawKind, suggest};
 use shaketable_sim::protocol::ProtocolType;
 
-use super::{Parser, span};
+use super::Parser;
 use crate::programs::keys::{MAELSTROM, PROGRAM, PROGRAM_CLIENTS};
 use crate::scenario::tables::Tables;
 
@@ -91,11 +90,8 @@ impl Parser<'_> {
         if self.runs_programs() { PROGRAM_CLIENTS } else { &[] }
     }
 
-    /// Returns the heal of a program whose scenario has none. A saved case states its own.
-    pub(super) fn default_heal(&self, top: &Args) -> Option<Args> {
-        self.program.as_ref().filter(|(args, _)| args.flag("heal") && self.root.get("recorded").is_none())?;
-        let duration = span(top, "duration")?;
-        let at = Span::nanos(duration.as_nanos() / 5 * 3);
-        Some(Args::new(vec![("at", Value::Span(at)), ("within", Value::Span(duration - at))]))
+    /// Returns whether the scenario has an empty `[heal]` by default. A saved case states its own.
+    pub(super) fn implies_heal(&self) -> bool {
+        self.program.as_ref().is_some_and(|(args, _)| args.flag("heal") && self.root.get("recorded").is_none())
     }
 }

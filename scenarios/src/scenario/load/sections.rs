@@ -82,7 +82,6 @@ impl Parser<'_> {
     ) -> Sections {
         let top = self.top();
         let config = protocol.map_or_else(Args::default, |protocol| self.protocol_table(protocol));
-        let default_heal = self.default_heal(&top);
         Sections {
             protocol,
             workload,
@@ -92,7 +91,7 @@ impl Parser<'_> {
             disk: self.section("disk"),
             clock: self.section("clock"),
             clients: self.clients(workload),
-            heal: self.root.get("heal").is_some().then(|| self.section("heal")).or(default_heal),
+            heal: (self.root.get("heal").is_some() || self.implies_heal()).then(|| self.section("heal")),
             check: self.section("check"),
             limits: self.section("limits"),
             is_saved_case: self.root.get("recorded").is_some(),
