@@ -8,7 +8,7 @@ use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::Value;
 
 use super::builder::Builder;
-use super::{AT_ONCE, earliest};
+use super::{AT_ONCE, earliest, is_operator_command};
 use crate::programs::keys::search::{reseeds, set_reseeds};
 use crate::scenario::Scenario;
 use crate::scenario::auto::sample::percent;
@@ -72,8 +72,8 @@ impl Scenario {
         let (window, mut faults) = builder.finish();
         let stalled_until = run.plan.faults.iter().filter_map(end_of_stall).max().unwrap_or(at);
         run.move_heal(self.nearest_window(window.max(stalled_until.since(Instant::ZERO))));
-        let stated = self.plan.faults.iter().filter(|fault| has_faults && earliest(fault) >= at);
-        faults.extend(stated.filter(|_| percent(rng, 50)).cloned());
+        let stated = self.plan.faults.iter().filter(|fault| earliest(fault) >= at);
+        faults.extend(stated.filter(|fault| (has_faults && percent(rng, 50)) || is_operator_command(fault)).cloned());
         run.append(faults);
         run.shorten_heal();
         run

@@ -84,6 +84,12 @@ fn earliest(fault: &PlannedFault) -> Instant {
     if let Start::At(at) = fault.start { at } else { fault.from }
 }
 
+/// Runs keep all of these commands, because one may undo another, as in entering and leaving a
+/// maintenance mode.
+fn is_operator_command(fault: &PlannedFault) -> bool {
+    fault.kind.name == OPERATOR_COMMAND
+}
+
 impl Scenario {
     /// Returns whether the strategies `auto` and `guided` use this module.
     pub(crate) fn has_dense_faults(&self) -> bool {
@@ -100,7 +106,7 @@ impl Scenario {
     }
 
     pub(crate) fn states_faults(&self) -> bool {
-        self.plan.faults.iter().any(|fault| fault.kind.name != OPERATOR_COMMAND)
+        self.plan.faults.iter().any(|fault| !is_operator_command(fault))
     }
 
     /// Returns the name of a node's group in the scenario.
@@ -147,7 +153,7 @@ impl Scenario {
         if (self.states_faults() && seed.0 % STATED_INTERVAL == 2) || self.race().is_some() {
             return run;
         }
-        run.plan.faults.retain(|_| percent(rng, 50));
+        run.plan.faults.retain(|fault| percent(rng, 50) || is_operator_command(fault));
         if seed.0 % DETAILED_INTERVAL == 1 && self.may_use_crash_sites() {
             search::enable_crash_sites(&mut run.config);
         }
@@ -173,7 +179,7 @@ impl Scenario {
             run.plan.remove_bounds();
         }
         // Operator commands start work that can fail too, such as a compaction.
-        run.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
+        run.plan.faults.retain(is_operator_command);
         run.plan.states = false;
         run.check_online();
         run.config = self.runtime.with_synced_startup(&run.config).unwrap_or(run.config);
@@ -211,7 +217,7 @@ impl Scenario {
         let losses: Vec<PlannedFault> = faults.extract_if(.., is_loss).collect();
         if !losses.is_empty() {
             // An operator's command may remove members, and the fault model would not know.
-            self.plan.faults.retain(|fault| fault.kind.name != OPERATOR_COMMAND);
+            self.plan.faults.retain(|fault| !is_operator_command(fault));
         }
         self.add_tolerated(faults);
         self.plan.faults.extend(losses);
