@@ -212,13 +212,59 @@ fn a_final_check_gets_the_whole_workload() {
     assert_has(&case_text(&project, &hunted["found"][0]), &["count = 4"]);
 }
 
-#[test]
-fn a_run_whose_server_is_ready_too_late_does_not_end_the_hunt() {
-    let project = busy_store("late", "sleep 5", "");
+/// Returns a store that logs when it is ready, and whose clients wait for that.
+fn announced_store(name: &str, prologue: &str) -> Project {
+    let project = busy_store(name, prologue, "");
     super::rebuilds::edit(&project, "s.toml", "ports =", "log.ready = 'is ready', ports =");
     super::rebuilds::edit(&project, "s.toml", "'10s'", "'20s'");
-    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=3"], 3);
-    assert_has(&text, &["in 3 runs"]);
+    project
+}
+
+#[test]
+fn a_run_whose_server_is_ready_too_late_is_only_a_gap() {
+    let hunted = announced_store("late", "sleep 5").json("hunt s.toml --from=0 --runs=3", 3);
+    let scenario = &hunted["scenarios"][0];
+    assert!(scenario["runs"] == 3 && scenario["inconclusive"].is_null(), "{scenario}");
+    assert_has(&scenario["evidence"].to_string(), &["idle-runs"]);
+}
+
+#[test]
+fn a_server_that_never_becomes_ready_after_an_interrupted_start_fails() {
+    let project = announced_store("interrupted", "mkdir /data/lock || exec sleep infinity; sleep 5; rmdir /data/lock");
+    assert_has(&project.expect(&["hunt", "s.toml", "--from=0", "--runs=3", "--fail-fast"], 1), &["ready-after-heal"]);
+}
+
+#[test]
+fn a_server_that_first_responds_after_the_heal_is_not_tested() {
+    for (delay, is_late) in [(7, true), (1, false)] {
+        let project = busy_store(&format!("late-start-{delay}"), &format!("sleep {delay}"), "pause = '90ms'");
+        super::rebuilds::edit(&project, "s.toml", "'crash-sites', ", "");
+        let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=2"], if is_late { 4 } else { 3 });
+        assert_eq!(text.contains("the first response comes at 7"), is_late, "{text}");
+    }
+}
+
+#[test]
+fn a_restart_that_cannot_be_simulated_does_not_end_the_hunt() {
+    let signals = "import fcntl, os; end = os.pipe()[0]; fcntl.fcntl(end, 10, 10); fcntl.fcntl(end, 4, os.O_ASYNC)";
+    let project = busy_store("unsupported", &format!("[ -e /data/started ] && /usr/bin/python3 -Sc '{signals}'"), "");
+    let hunted = project.json("hunt s.toml --from=0 --runs=3", 3);
+    assert!(hunted["runs"] == 3 && hunted["scenarios"][0]["inconclusive"]["first"].is_u64(), "{hunted}");
+}
+
+#[test]
+fn generated_runs_keep_a_command_that_undoes_another() {
+    let project = Project(folder("programs-schedule-commands"));
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '5s'\nswarm = { faults = ['clock-jump'] }
+fault = [
+    { exec = { node = 'n1', command = 'enter', at = '1s' } },
+    { exec = { node = 'n1', command = 'leave', at = '2s' } },
+]
+[program]\ncommand = 'sh app.sh'\nlog.never.stuck = '^stuck'
+commands = { enter = 'touch /tmp/maintenance', leave = 'rm -f /tmp/maintenance' }";
+    file(&project.0, "app.sh", "sleep 2.5; [ -e /tmp/maintenance ] && echo stuck; exec sleep infinity");
+    let hunt = ["hunt", &file(&project.0, "s.toml", scenario), "--strategy=auto", "--from=0", "--runs=16"];
+    assert_has(&project.expect(&hunt, NOTHING_FOUND), &["nothing found in 16 runs"]);
 }
 
 #[test]
@@ -313,6 +359,18 @@ for size in itertools.cycle([8, 8, 9000]):
     let patterns = hunted["scenarios"][0]["patterns"].as_array().expect("a list").iter();
     let failed = patterns.filter(|pattern| pattern["result"] == "failed");
     assert_eq!(Vec::from_iter(failed.map(|pattern| &pattern["name"])), ["brief full disks"]);
+}
+
+#[test]
+fn the_default_heal_waits_for_a_stated_fault() {
+    let project = Project(folder("programs-schedule-late-heal"));
+    let script = "IFS=. read before _ </proc/uptime; sleep 2; IFS=. read now _ </proc/uptime
+        [ $((now - before)) -lt 8 ] || echo paused for long; exec sleep infinity";
+    file(&project.0, "app.sh", script);
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nseeds = '0..1'
+fault = [{ pause = { node = 'n1', at = '1s', for = '8s' } }]
+[program]\ncommand = 'sh app.sh'\nlog.never.long = '^paused'";
+    assert_has(&project.run(scenario, 1), &["violated: log/long"]);
 }
 
 #[test]

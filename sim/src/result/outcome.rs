@@ -60,6 +60,8 @@ pub struct Diagnosis {
     pub evaluations: Vec<(NodeId, Instant)>,
     /// After a pass: the machines to which others have connected.
     pub servers: Vec<NodeId>,
+    /// When a program first responded to a client, if the run has crash sites.
+    pub first_response: Option<Instant>,
     /// After a pass: the machines on which a buffer may still hold assertions.
     pub unflushed: Vec<NodeId>,
     /// After a pass: the observations of programs at the end of the run.

@@ -145,7 +145,8 @@ impl<'a> Announcer<'a> {
             }
         }
         for old in &self.printed {
-            text += &format!("\nUPDATE  {} no longer counts as a separate failure\n", case_name(old));
+            let name = case_name(old);
+            text += &format!("\nUPDATE  {name} no longer counts as a separate failure; ignore its `reproduce` line\n");
         }
         text + &hunt_closing_text(done, &pages, style)
     }

@@ -1,8 +1,9 @@
 //! Takes the result of a run: checks it, saves its failure, and counts it.
 
 use shaketable_reports::{Excess, Notice};
-use shaketable_sim::check::{Abort, Indecision, Verdict};
+use shaketable_sim::check::{Indecision, Verdict};
 use shaketable_sim::result::Diagnosis;
+use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::known_failures::has_violated;
 use super::prepared::{Finished, PreparedRun};
@@ -11,7 +12,7 @@ use super::state::Nondeterminism;
 use super::{Hunt, scheduling};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
-use crate::runtime::{Cancelled, Driver};
+use crate::runtime::Cancelled;
 use crate::scenario::Scenario;
 use crate::sweep::case_store::Cases;
 use crate::sweep::excess::ExcessRun;
@@ -130,13 +131,14 @@ impl<'a> Hunt<'a> {
                     let save = || save_excess(&self.scenarios[one.lane], &one.scenario, &attempt, self.cases);
                     lane.excess = lane.excess.take().or_else(save);
                 }
+                // The set-up meets its requirements, so the hunt itself has made this run idle.
+                Verdict::Inconclusive(_) if lane.is_set_up && run.diagnosis.missed_requirement => {
+                    let reason = "the runs in which the servers were not ready in time for the workload";
+                    let remedy = "if they start slowly, write `start = \"ready\"` in [program]";
+                    Remark::new(RemarkClass::Gap, "idle-runs", reason, remedy).add_to(&mut lane.coverage);
+                }
                 Verdict::Inconclusive(Indecision { why, abort, .. }) => {
-                    // Faults can keep a server from becoming ready while the clients run. That says
-                    // nothing about the set-up, so it must not end the hunt.
-                    let has_clients = one.scenario.runtime.driver() == Driver::Clients;
-                    let was_idle = has_clients && run.history.is_empty() && !run.applied.is_empty();
-                    let abort = abort.filter(|abort| !(was_idle && *abort == Abort::CannotSimulate));
-                    Notice { abort, ..Notice::new(1, seed, why) }.add_to(&mut lane.inconclusive)
+                    Notice { abort: *abort, ..Notice::new(1, seed, why) }.add_to(&mut lane.inconclusive)
                 }
             }
         } else {

@@ -233,6 +233,7 @@ impl Lane {
         let end = end.max(self.runs + self.skipped);
         self.runs += other.runs;
         self.skipped = end.saturating_sub(self.runs);
+        self.is_set_up |= other.is_set_up;
         self.finding += other.finding;
         self.charge += other.charge;
         self.completed += other.completed;

@@ -167,6 +167,13 @@ mod tests {
     }
 
     #[test]
+    fn the_estimate_includes_the_runs_that_precede_the_first_full_one() {
+        let costs = [1_000, 2_000, 4_000, 8_000, 30_000];
+        let remaining = |runs| hunt(costs, runs).remaining_runs(Shard::WHOLE);
+        assert_eq!([remaining(0), remaining(12), remaining(60)], [49, 37, 1]);
+    }
+
+    #[test]
     fn a_size_that_proves_expensive_postpones_the_larger_ones() {
         let costs = [1_000, 2_000, 100_000, 1_000_000, 10_000_000];
         let early = hunt(costs, 300);

@@ -41,10 +41,13 @@ impl Suspect {
 pub(super) struct Stalls {
     /// Those that have yet to be checked, oldest first.
     suspects: Vec<Suspect>,
-    /// Those that have not passed their checks.
+    /// Those whose checks have found a violation.
     confirmed: Vec<Suspect>,
     /// The number of those that have passed.
     cleared: u32,
+    /// The number of those whose checks have had no verdict.
+    #[serde(default)]
+    undecided: u32,
     /// The cost of the checks.
     cost: u64,
 }
@@ -86,7 +89,8 @@ impl Stalls {
         let suspect = self.suspects.remove(index);
         match verdict {
             Verdict::Pass => self.cleared = self.cleared.saturating_add(1),
-            _ => self.confirmed.push(suspect),
+            Verdict::Violation(_) => self.confirmed.push(suspect),
+            _ => self.undecided = self.undecided.saturating_add(1),
         }
         self.cost = self.cost.saturating_add(cost);
         true
@@ -99,12 +103,13 @@ impl Stalls {
         self.suspects.extend(Vec::from_iter(other.suspects.into_iter().filter(is_new)));
         self.confirmed.extend(other.confirmed);
         self.cleared = self.cleared.max(other.cleared);
+        self.undecided = self.undecided.saturating_add(other.undecided);
         self.cost = self.cost.saturating_add(other.cost);
     }
 
     /// Returns the row of a report, if a run has ever stalled.
     pub(super) fn progress(&self, scenario: &Scenario) -> Option<ListProgress> {
-        let tried = self.confirmed.len() + self.cleared as usize;
+        let tried = self.confirmed.len() + self.cleared as usize + self.undecided as usize;
         let name = |suspect: &Suspect| format!("a stall in {}", describe(scenario, &suspect.run));
         let row = ListProgress {
             name: "suspected stalls",
@@ -115,7 +120,7 @@ impl Stalls {
             has_only_errors: false,
             has_resend: false,
             to_review: 0,
-            inconclusive: 0,
+            inconclusive: self.undecided as usize,
             untested: 0,
             suspects: self.unfamiliar().map(name).collect(),
         };
@@ -134,10 +139,11 @@ pub(super) fn describe(scenario: &Scenario, run: &ShortRun) -> String {
 #[cfg(test)]
 mod tests {
     use shaketable_sim::base::time::Instant;
-    use shaketable_sim::check::Violation;
+    use shaketable_sim::check::{Abort, Violation};
 
     use super::*;
     use crate::scenario::auto::Load;
+    use crate::testing::fakes::scenario;
 
     fn suspect(seed: u64, classes: Classes, cost: u64) -> Suspect {
         let run = ShortRun {
@@ -164,6 +170,15 @@ mod tests {
             }
         }
         assert_eq!(checks, [(0, 0), (2, 1), (1, 3 * SEARCH_SHARE)]);
+    }
+
+    #[test]
+    fn a_check_without_a_verdict_confirms_no_stall() {
+        let suspects = vec![suspect(0, Classes::RESTART, 0), suspect(1, Classes::RESTART, 0)];
+        let mut stalls = Stalls { suspects: suspects.clone(), ..Stalls::default() };
+        assert!(stalls.record(&suspects[0].run, &Verdict::aborted(Abort::CannotSimulate, "no"), 0));
+        let row = stalls.progress(&scenario("fake", "")).unwrap();
+        assert_eq!((row.tried, row.failed, row.inconclusive, row.suspects.len()), (1, 0, 1, 1));
     }
 
     #[test]

@@ -93,6 +93,9 @@ pub(crate) struct Lane {
     /// The first of those in which a stated fault has broken a property.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) excess: Option<Excess>,
+    /// Whether the run without faults has passed. That run is not counted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_set_up: bool,
     /// Runs that exhausted a budget.
     pub(crate) inconclusive: Option<Notice>,
     /// Runs that differed when they were repeated.
@@ -146,7 +149,7 @@ impl Lane {
     /// Returns whether all of its runs were aborted for that reason.
     pub(super) fn cannot_be_simulated(&self) -> bool {
         let is_total = |doubt: &Notice| doubt.seeds == self.runs && doubt.abort == Some(Abort::CannotSimulate);
-        self.inconclusive.as_ref().is_some_and(is_total)
+        !self.is_set_up && self.inconclusive.as_ref().is_some_and(is_total)
     }
 
     /// Returns the number of runs that are not short.

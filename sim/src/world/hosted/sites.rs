@@ -37,6 +37,9 @@ impl Core<'_> {
         if site.kind <= SiteKind::UnsyncedMessage {
             self.note_property(node, CrashSite::UNSYNCED);
         }
+        if matches!(site.kind, SiteKind::UnsyncedResponse | SiteKind::Response) {
+            self.diagnosis.first_response.get_or_insert(self.now);
+        }
         let is_rare = self.hosted_mut().sites.add(state);
         if is_rare {
             self.note_property(node, CrashSite::RARE);
