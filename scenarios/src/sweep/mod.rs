@@ -158,8 +158,10 @@ impl<'a> Task<'a> {
         let expects_pass = matches!(self.scenario.expect.verdict, Expected::Pass);
         let measure = |run: &Run<AnyService>| {
             let waits = expects_pass.then(|| self.scenario.waits(run)).flatten();
-            let sample = waits.as_ref().map(|waits| waits.sample(&run.history, self.scenario.plan.clients.until()));
-            let service = sample.map(|sample| ServiceFigures::of(seed.0, &sample, run.coverage.sent));
+            let service = waits.as_ref().map(|waits| {
+                let sample = waits.sample(&run.history, self.scenario.plan.clients.until());
+                ServiceFigures::of(seed.0, &sample, waits.messages)
+            });
             (waits.and_then(|waits| waits.longest_outage()), service, self.scenario.statistics(run))
         };
         let mut figures = None;

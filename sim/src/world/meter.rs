@@ -207,7 +207,7 @@ impl Core<'_> {
             self.limit_startup();
             let mut waits = self.waits.clone();
             waits.finish(end);
-            waits.moments = self.moments;
+            (waits.moments, waits.messages) = (self.moments, self.coverage.sent);
             self.stated = Some(Box::new(Stated { end, waits, figures: self.figures_of_nodes(end) }));
         }
     }

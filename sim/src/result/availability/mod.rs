@@ -161,6 +161,8 @@ pub struct Waits {
     pub(crate) has_healed_permanent_fault: bool,
     /// The number of the history's moments that are measured. The recovery may add further ones.
     pub(crate) moments: u32,
+    /// The number of messages that were sent in the measured time.
+    pub messages: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -233,6 +235,7 @@ impl Waits {
             failovers: Failovers::default(),
             has_healed_permanent_fault: false,
             moments: u32::MAX,
+            messages: 0,
         }
     }
 
