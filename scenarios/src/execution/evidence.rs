@@ -67,7 +67,7 @@ fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
         |one: &Operation<AnyService>| matches!(one.outcome, Outcome::Ok { returned, .. } if returned.at <= end);
     let succeeds = |is_read: bool| {
         let mut all = run.history.iter().filter(|one| AnyService::is_read(&one.op) == is_read).peekable();
-        all.peek().is_none_or(|first| first.invoked.at > end) || all.any(has_succeeded)
+        all.peek().is_none_or(|first| first.invoked.at >= end) || all.any(has_succeeded)
     };
     let is_too_late = !run.history.is_empty() && !run.history.iter().any(has_succeeded);
     run.coverage.evidence.sequence_completed > 0

@@ -193,8 +193,26 @@ fn writes_alone_are_read_back() {
         let report = text(&scenario("paxos/acks-before-sync", clients, &stalled), "run s.toml --seed=0", 1);
         assert_has(&report, &["linearizability/read"]);
     }
-    // No read is sent if a fault may hide the only copy.
-    let lasting = "{ crash = { node = 'n3', at = '1500ms', permanent = true } }";
-    let unread = row(&scenario("paxos", "reads = 0", lasting), "run s.toml --seed=0");
-    assert_eq!(check(&unread, "linearizability")["result"], "not-checked", "{unread}");
+    let wipe = "{ wipe = { node = 'n3', at = '1500ms' } }";
+    for (clients, fault) in [("reads = 0", wipe), ("reads = 0, until = '1s'", "")] {
+        let correct = row(&scenario("raft", clients, fault), "run s.toml --seed=0");
+        assert!(correct["outcome"] == "passed" && check(&correct, "linearizability")["result"] == "held", "{correct}");
+    }
+}
+
+#[test]
+fn a_history_of_acknowledgements_tests_no_consistency() {
+    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '2s'
+clients = { workload = 'queue', script = ['c1 1s enqueue k1 7'] }";
+    let row = row(&project("law-acknowledgements", scenario), "run s.toml --seed=0");
+    assert_eq!(check(&row, "linearizability")["result"], "not-checked", "{row}");
+}
+
+#[test]
+fn the_messages_of_an_operation_omit_those_after_the_measurement() {
+    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '2s'
+clients = { workload = 'register', reads = 0, keys = 10000 }";
+    let row = row(&project("law-messages", scenario), "run s.toml --seed=0");
+    let (measured, all) = (&row["service"]["messages"], &row["coverage"]["messages-sent"]);
+    assert!(measured.as_u64().expect("a number") < all.as_u64().expect("a number") * 2 / 3, "{row}");
 }

@@ -57,7 +57,10 @@ impl Core<'_> {
     pub(super) fn check_at_rest(&mut self, since: Instant) -> Option<Instant> {
         if self.recovery.audit.since.is_none() {
             let next = self.compare_at_rest(since);
-            let needs_reads = || (self.audits_writes() || self.has_unread_writes()) && self.audit_obstacle().is_none();
+            let needs_reads = || match self.audits_writes() {
+                true => self.audit_obstacle().is_none(),
+                false => self.has_unread_writes(),
+            };
             if next.is_some() || self.verdict.is_some() || !needs_reads() {
                 return next;
             }
