@@ -229,6 +229,16 @@ fn a_run_whose_server_is_ready_too_late_is_only_a_gap() {
 }
 
 #[test]
+fn a_planned_trial_that_a_slow_server_leaves_idle_is_inconclusive() {
+    let project = announced_store("idle-trial", "sleep 3");
+    super::rebuilds::edit(&project, "s.toml", "'20s'", "'6s'");
+    super::rebuilds::edit(&project, "s.toml", ", 'outages'", "");
+    super::rebuilds::edit(&project, "s.toml", "workload =", "pause = '90ms'\nworkload =");
+    let hunted = project.json("hunt s.toml --from=0 --runs=20", 3);
+    assert!(hunted["scenarios"][0]["inconclusive"].is_object(), "{hunted}");
+}
+
+#[test]
 fn a_server_that_never_becomes_ready_after_an_interrupted_start_fails() {
     let project = announced_store("interrupted", "mkdir /data/lock || exec sleep infinity; sleep 5; rmdir /data/lock");
     assert_has(&project.expect(&["hunt", "s.toml", "--from=0", "--runs=3", "--fail-fast"], 1), &["ready-after-heal"]);
@@ -238,9 +248,39 @@ fn a_server_that_never_becomes_ready_after_an_interrupted_start_fails() {
 fn a_server_that_first_responds_after_the_heal_is_not_tested() {
     for (delay, is_late) in [(7, true), (1, false)] {
         let project = busy_store(&format!("late-start-{delay}"), &format!("sleep {delay}"), "pause = '90ms'");
-        super::rebuilds::edit(&project, "s.toml", "'crash-sites', ", "");
         let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=2"], if is_late { 4 } else { 3 });
         assert_eq!(text.contains("the first response comes at 7"), is_late, "{text}");
+    }
+}
+
+#[test]
+fn a_test_command_that_waits_for_its_server_until_the_heal_tests_nothing() {
+    let server = "import socket, sys, time
+open('/data/log', 'w'); time.sleep(int(sys.argv[1])); server = socket.create_server(('', 7000))
+while True:
+    with server.accept()[0] as client:
+        request = client.recv(9)
+        if request == b'get': client.send(b'ok')
+        else: open('/data/log', 'ab', 0).write(request)";
+    let client = "import socket, sys, time
+def connect():
+    while True:
+        try: return socket.create_connection(('n1', 7000))
+        except OSError: time.sleep(0.5)
+if sys.argv[1] == 'get': client = connect(); client.send(b'get'); client.recv(9)
+else: [(connect().send(b'put'), time.sleep(0.5)) for _ in range(10)]";
+    // The requests of `put` have no response.
+    for (delay, during, is_late) in [(5, "get", true), (0, "put", false)] {
+        let project = Project(folder(&format!("programs-schedule-waiting-{during}")));
+        file(&project.0, "server.py", server);
+        file(&project.0, "client.py", client);
+        let python = "/usr/bin/python3 -S";
+        let scenario = format!(
+            "protocol = 'program'\nnodes = 1\nduration = '6s'\n[program]\ncommand = '{python} server.py {delay}'
+test = {{ during = '{python} client.py {during}', after = '{python} client.py get' }}"
+        );
+        let hunt = project.command(&["hunt", &file(&project.0, "s.toml", &scenario), "--from=0", "--runs=1"]);
+        assert_eq!(hunt.stdout.contains("the first response comes at"), is_late, "{}", hunt.stdout);
     }
 }
 
@@ -370,7 +410,9 @@ fn the_default_heal_waits_for_a_stated_fault() {
     let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nseeds = '0..1'
 fault = [{ pause = { node = 'n1', at = '1s', for = '8s' } }]
 [program]\ncommand = 'sh app.sh'\nlog.never.long = '^paused'";
-    assert_has(&project.run(scenario, 1), &["violated: log/long"]);
+    for times in ["at = '1s'", "every = '1s', times = 1, until = '10s'"] {
+        assert_has(&project.run(&scenario.replace("at = '1s'", times), 1), &["violated: log/long"]);
+    }
 }
 
 #[test]

@@ -11,14 +11,14 @@ use shaketable_reports::{Notice, counted};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::{Abort, Verdict};
-use shaketable_sim::protocol::AnyService;
+use shaketable_sim::result::Coverage;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
-use shaketable_sim::result::{Coverage, Run};
-use shaketable_sim::spec::history::{Operation, Outcome};
+use shaketable_sim::spec::history::Outcome;
 
 use super::Event;
 use super::Hunt;
 use super::known_failures::has_violated;
+use super::late_start;
 use super::origin::{RequestRun, RunOrigin};
 use super::patterns::PatternList;
 use super::prepared::PreparedRun;
@@ -33,9 +33,9 @@ use super::sources::{Repeat, list_seed};
 use super::state::Lane;
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
+use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::requests::RequestReport;
-use crate::runtime::{Cancelled, Driver};
 use crate::scenario::auto::{Load, Profile};
 use crate::scenario::{Expected, Scenario, Strategy};
 
@@ -95,22 +95,6 @@ pub(super) fn add_setup_remark(verdict: &Verdict, cannot_start: bool, coverage: 
         false => "it is a mistake in the set-up, or a bug that needs no fault, such as a race",
     };
     Remark::new(RemarkClass::Setup, "fails-without-faults", &reason, remedy).add_to(coverage);
-}
-
-/// Returns the gap of a run without faults whose workload has no response until the heal. Faults
-/// would meet servers that have nothing to lose yet.
-fn late_start(scenario: &Scenario, run: &Run<AnyService>) -> Option<Remark> {
-    let (heal, first) = (scenario.plan.heal?.at, run.diagnosis.first_response?);
-    let is_waiting = |command: &Operation<AnyService>| {
-        command.invoked.at < heal && !matches!(command.outcome, Outcome::Ok { returned, .. } if returned.at < heal)
-    };
-    let has_workload = scenario.runtime.driver() == Driver::Clients || run.history.iter().any(is_waiting);
-    (has_workload && first >= heal).then(|| {
-        let reason = format!("faults under load, because they end at {heal}, and the first response comes at {first}");
-        let remedy =
-            "raise `duration`, or write `start = \"ready\"` in [program] and a `ready` pattern in [program.log]";
-        Remark::decisive_gap("late-start", &reason, remedy)
-    })
 }
 
 fn has_setup_failure(coverage: &Coverage) -> bool {
@@ -234,6 +218,7 @@ impl<'a> Hunt<'a> {
             short.patterns = PatternList::new(&scenario, &run, &profile, known).brief(&scenario);
             return Ok(());
         }
+        late_start::gap(&one.scenario, &run).into_iter().for_each(|gap| gap.add_to(&mut state.coverage));
         let report = RequestReport::of(&run.diagnosis).cloned().unwrap_or_default();
         // A library's suite fails whenever its database does, and has no service that must recover.
         if !hunted.has_suite() || report.has_application {
@@ -255,7 +240,6 @@ impl<'a> Hunt<'a> {
         }
         if has_sites {
             state.sites = SitePass::new(hunted, visits, known);
-            late_start(&one.scenario, &run).into_iter().for_each(|gap| gap.add_to(&mut state.coverage));
         }
         Ok(())
     }

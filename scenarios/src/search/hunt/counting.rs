@@ -132,7 +132,10 @@ impl<'a> Hunt<'a> {
                     lane.excess = lane.excess.take().or_else(save);
                 }
                 // The set-up meets its requirements, so the hunt itself has made this run idle.
-                Verdict::Inconclusive(_) if lane.is_set_up && run.diagnosis.missed_requirement => {
+                // That is harmless unless a list needs its result.
+                Verdict::Inconclusive(_)
+                    if lane.is_set_up && run.diagnosis.missed_requirement && !one.origin.decides_trials() =>
+                {
                     let reason = "the runs in which the servers were not ready in time for the workload";
                     let remedy = "if they start slowly, write `start = \"ready\"` in [program]";
                     Remark::new(RemarkClass::Gap, "idle-runs", reason, remedy).add_to(&mut lane.coverage);

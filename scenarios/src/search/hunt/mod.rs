@@ -33,6 +33,7 @@ mod counting;
 mod examples;
 mod finds;
 mod known_failures;
+mod late_start;
 mod ledger;
 mod limits;
 mod lookahead;

@@ -36,6 +36,11 @@ impl RunOrigin {
         }
     }
 
+    /// Returns whether the lists of the full runs depend on the run's result.
+    pub(super) fn decides_trials(&self) -> bool {
+        !matches!(self, RunOrigin::Anew | RunOrigin::Branch(..) | RunOrigin::Without(_) | RunOrigin::Short(_))
+    }
+
     pub(super) fn short_wait(&self) -> Option<Span> {
         if let RunOrigin::Short(run) = self { run.wait } else { None }
     }

@@ -196,7 +196,7 @@ impl Lane {
         }
         if self.sites.lacks_recovery_sites() {
             let reason = "the crash sites of a recovery, because the run with one restart does not pass";
-            add(RemarkClass::Gap, "recovery-sites".into(), reason, "fix that failure first");
+            add(RemarkClass::Gap, "recovery-sites".into(), reason, "remove the cause of that first");
         }
     }
 
