@@ -4,7 +4,7 @@
 //! runtime also says why it aborts.
 
 use std::cell::Cell;
-use std::io;
+use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,7 +23,7 @@ use crate::debug::panics;
 use crate::guard::os;
 use crate::guard::state::{self, Cause, Role, STACK};
 use crate::guard::watchdog::{self, Activity, Policy};
-use crate::output::terminal::tell;
+use crate::output::streams;
 use crate::scenario::load::load_unchecked;
 use crate::scenario::tables::Tables;
 
@@ -104,7 +104,9 @@ pub(super) enum Report {
 }
 
 fn report(report: &Report) {
-    tell(&format!("{MARK}{}\n", serde_json::to_string(report).expect("a report is plain data")));
+    let line = format!("{MARK}{}\n", serde_json::to_string(report).expect("a report is plain data"));
+    // The worker reads these bytes, and notices if they end.
+    let _ = streams::stderr().write_all(line.as_bytes());
 }
 
 /// The step that is being taken.
