@@ -154,8 +154,9 @@ fn the_reported_waits_agree_with_the_trace_sampled() {
     let with_drops = in_parallel(scaled(40, 1_000), |seed| {
         let scenario = Scenario::generate(seed as u64);
         // In overtime, a repeated request could be mistaken for an arrival. The trace does not show
-        // when the rest of the ring begins, which the figures omit.
-        let heals = seed % 2 == 0 && scenario.interval.is_none() && !scenario.text.contains("ring");
+        // when the final reads of the ring or of mere writers begin, which the figures omit.
+        let reads_back = scenario.text.contains("ring") || scenario.text.contains("reads = 0");
+        let heals = seed % 2 == 0 && scenario.interval.is_none() && !reads_back;
         let trace = scenario.trace(&directory, &if heals { format!("[heal]\nat = '{HEAL}ns'") } else { String::new() });
         let footer = trace.last().expect("a footer");
         let reported = &footer["availability"];

@@ -159,7 +159,7 @@ fn a_rolling_restart_stops_one_node_at_a_time() {
     // The heal interrupts the second.
     for (lasting, nodes) in [("1500ms", 3), ("6s", 2)] {
         let fault = fault("rolling-restart", &format!("node = 'app', for = '{lasting}'"));
-        let trace = project.trace(&scenario("call", "", &format!("nodes = 3\n{fault}")));
+        let trace = project.trace(&scenario("call", "", &format!("nodes = 3\n{fault}\n[heal]\nat = '3600ms'")));
         let commands = trace.iter().filter_map(|event| event["command"].as_str());
         let steps: Vec<&str> = commands.filter(|command| *command != "Healed").collect();
         assert_eq!(steps, ["Terminate", "Restart"].repeat(nodes));
