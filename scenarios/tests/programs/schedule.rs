@@ -410,7 +410,7 @@ fn the_default_heal_waits_for_a_stated_fault() {
     let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nseeds = '0..1'
 fault = [{ pause = { node = 'n1', at = '1s', for = '8s' } }]
 [program]\ncommand = 'sh app.sh'\nlog.never.long = '^paused'";
-    for times in ["at = '1s'", "every = '1s', times = 1, until = '10s'"] {
+    for times in ["at = '1s'", "every = '1s', times = 1, until = '9s'"] {
         assert_has(&project.run(&scenario.replace("at = '1s'", times), 1), &["violated: log/long"]);
     }
 }

@@ -355,8 +355,6 @@ impl Parser<'_> {
         // injected.
         let permanent = args.get("permanent") == Some(&Value::Flag(true));
         for name in ["at", "since", "until"] {
-            // The default heal has waited for an `until` as long as it can.
-            let heal = heal.filter(|_| name != "until" || self.key_in("heal", "at").is_some());
             let (Some(at), Some(raw)) = (span(args, name), raw.get(name)) else { continue };
             if let Some(end) = end.filter(|end| at > *end) {
                 self.error(raw.error(format!("{at} is after the end of the run at {end}")));
