@@ -246,8 +246,9 @@ fn a_server_that_never_becomes_ready_after_an_interrupted_start_fails() {
 
 #[test]
 fn a_server_that_first_responds_after_the_heal_is_not_tested() {
-    for (delay, is_late) in [(7, true), (1, false)] {
-        let project = busy_store(&format!("late-start-{delay}"), &format!("sleep {delay}"), "pause = '90ms'");
+    for (delay, start, is_late) in [(7, 0, true), (1, 0, false), (0, 7, false)] {
+        let clients = format!("pause = '90ms'\nstart = '{start}s'");
+        let project = busy_store(&format!("late-start-{delay}"), &format!("sleep {delay}"), &clients);
         let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=2"], if is_late { 4 } else { 3 });
         assert_eq!(text.contains("the first response comes at 7"), is_late, "{text}");
     }

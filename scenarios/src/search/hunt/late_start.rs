@@ -17,6 +17,8 @@ const REMEDY: &str =
 pub(super) fn gap(scenario: &Scenario, run: &Run<AnyService>) -> Option<Remark> {
     let heal = scenario.plan.heal?.at;
     let first = match scenario.runtime.driver() {
+        // A script or a late `start` may leave the faults without load on purpose.
+        Driver::Clients if scenario.script.is_some() || scenario.plan.clients.start >= heal => None,
         Driver::Clients => run.history.iter().filter_map(success).min(),
         Driver::Commands(_) | Driver::Programs => run.diagnosis.first_response.filter(|_| is_kept_waiting(run, heal)),
     };
@@ -29,8 +31,8 @@ fn success(operation: &Operation<AnyService>) -> Option<Instant> {
     if let Outcome::Ok { returned, .. } = operation.outcome { Some(returned.at) } else { None }
 }
 
-/// Returns whether a test command runs at the heal while the servers are idle. Its requests may need
-/// no response, but the servers would then still change their disks after their start.
+/// Returns whether a test command runs at the heal while the servers are idle. Its requests may
+/// need no response, but the servers would then still change their disks after their start.
 fn is_kept_waiting(run: &Run<AnyService>, heal: Instant) -> bool {
     let is_running =
         |command: &Operation<AnyService>| command.invoked.at < heal && success(command).is_none_or(|end| end >= heal);
