@@ -176,3 +176,35 @@ fn a_client_that_is_cut_off_for_good_leaves_the_reads_to_the_others() {
     let (code, report) = run("cut-client", scenario, &[]);
     assert!(code == 0 && history_result(&report) == "held", "{report}");
 }
+
+#[test]
+fn the_wait_of_a_patient_client_is_no_outage() {
+    for clients in ["timeout = '90s', give-up = '90s'", "timeout = '90s', give-up = '5min'"] {
+        let scenario = format!(
+            "protocol = 'raft'\nnodes = 3\nduration = '3s'\nseeds = '0..3'\nclients = {{ {clients}, count = 2 }}\n\
+             fault = [{{ crash = {{ node = 'leader', at = '1s', for = '1s' }} }}]"
+        );
+        let (code, report) = run("patient-client", &scenario, &[]);
+        assert!(code != 1 && report["violations"] == Value::Array(Vec::new()), "{report}");
+    }
+}
+
+#[test]
+fn a_flood_of_attempts_does_not_prevent_the_recovery() {
+    let scenario = "protocol = 'registry'\nduration = '1s'\nseeds = '0..1'\nnetwork.delay = '40ms'\n\
+        clients.timeout = '5ms'\nfault = [{ slow-processor = { node = 'n1', event = '1ms', at = '200ms', for = '500ms' } }]";
+    let (_, report) = run("flood", scenario, &[]);
+    assert_eq!(report["violations"], Value::Array(Vec::new()), "{report}");
+}
+
+#[test]
+fn invariants_about_writes_are_open_if_the_clients_only_read() {
+    for (protocol, property) in [("ring", "invariant/acknowledged-writes-kept"), ("dynamo", "invariant/convergence")] {
+        for (reads, expected) in [(100, "not-checked"), (50, "held")] {
+            let scenario = format!("protocol = '{protocol}'\nduration = '1s'\nseeds = '0..1'\nclients.reads = {reads}");
+            let (_, report) = run("only-reads", &scenario, &[]);
+            let check = report["checks"].as_array().unwrap().iter().find(|check| check["name"] == property);
+            assert_eq!(check.unwrap_or_else(|| panic!("{report}"))["result"], expected, "{scenario}");
+        }
+    }
+}

@@ -97,3 +97,11 @@ fn an_idle_cluster_can_be_hunted() {
     let report = hunt("dynamo", "clients.count = 0", &["--runs=60"]);
     assert!(report["runs"] == 60 && report["found"] == Value::Array(Vec::new()), "{report}");
 }
+
+#[test]
+fn the_heartbeats_of_other_groups_suppress_no_resend() {
+    let scenario = "protocol = 'shards'\nduration = '10s'\nseeds = '4..5'\nfault = [\n\
+        { narrow-link = { rate = 8000, at = '0s', permanent = true } }, { partition = { at = '2s', for = '3s' } }]";
+    let (code, report) = run("overload-heartbeats", scenario, &[]);
+    assert_eq!(code, 0, "{report}");
+}

@@ -90,7 +90,7 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
         match property {
             HANDOFF => Some("hints-kept"),
             RINGS_ADVANCE => Some("rings-changed"),
-            UNIQUE_DOTS | HAPPENS_BEFORE | ONE_SIBLING | KEPT | CONVERGENCE | LAST_WRITE => Some("completed-ops"),
+            UNIQUE_DOTS | HAPPENS_BEFORE | ONE_SIBLING | KEPT | CONVERGENCE | LAST_WRITE => Some("completed-writes"),
             _ => None,
         }
     }

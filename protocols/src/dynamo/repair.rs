@@ -70,6 +70,8 @@ impl<S: Spec> Dynamo<S> {
                 false => Msg::Hashes { epoch, at, below: tree.below(at) },
             });
         }
+        // The next comparison finds the remaining differences.
+        answers.truncate(ctx.batch_len(&answers));
         ctx.after_sync(|ctx| answers.into_iter().for_each(|msg| ctx.send(from, msg)));
     }
 

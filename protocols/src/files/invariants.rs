@@ -94,7 +94,7 @@ impl Invariants<FileSystem> for Copies {
 
     fn evidence(property: &str) -> Option<&'static str> {
         match property {
-            PUBLISHED_IS_STORED | ONE_CONTENT | FULLY_REPLICATED | NO_GARBAGE => Some("completed-ops"),
+            PUBLISHED_IS_STORED | ONE_CONTENT | FULLY_REPLICATED | NO_GARBAGE => Some("completed-writes"),
             _ => None,
         }
     }

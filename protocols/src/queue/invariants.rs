@@ -104,7 +104,7 @@ impl Invariants<Broker> for Messages {
     fn evidence(property: &str) -> Option<&'static str> {
         match property {
             SETTLED_ONCE | WORKED_ON | IN_ORDER | ABANDONED_RETURNS => Some("first-deliveries"),
-            CONFIRMED_KEPT | ONE_HOLDER | REPLICAS_AGREE => Some("completed-ops"),
+            CONFIRMED_KEPT | ONE_HOLDER | REPLICAS_AGREE => Some("completed-writes"),
             _ => None,
         }
     }

@@ -81,7 +81,7 @@ impl<S: Spec> Invariants<Store<S>> for Register {
     const AFTER_HEAL: &'static [&'static str] = &[KEPT, CONVERGENCE];
 
     fn evidence(property: &str) -> Option<&'static str> {
-        (property != PLACEMENT).then_some("completed-ops")
+        (property != PLACEMENT).then_some("completed-writes")
     }
 
     fn new(nodes: usize) -> Self {

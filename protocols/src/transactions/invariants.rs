@@ -97,7 +97,7 @@ impl Invariants<Transactions> for Atomicity {
     fn evidence(property: &str) -> Option<&'static str> {
         match property {
             ATOMIC_COMMITMENT | DECISION_STABLE | COMMIT_NEEDS_ALL_PREPARED | LOCKS_HELD => Some("decisions-logged"),
-            ONCE => Some("completed-ops"),
+            ONCE => Some("completed-writes"),
             _ => None,
         }
     }

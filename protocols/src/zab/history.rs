@@ -221,8 +221,11 @@ impl History {
             packets.push(Packet::Snapshot(Rc::new(self.tree.clone())));
             open.to_vec()
         };
-        if !diff.is_empty() {
-            packets.push(Packet::Diff(diff));
+        let mut rest = &diff[..];
+        while !rest.is_empty() {
+            let (batch, later) = rest.split_at(ctx.batch_len(rest));
+            packets.push(Packet::Diff(batch.to_vec()));
+            rest = later;
         }
         packets
     }

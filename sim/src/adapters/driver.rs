@@ -180,8 +180,8 @@ impl<N: Node> Driver<N> {
 
     /// Sets the bytes that wait in the connection to a peer, which the node sees as its
     /// [backlog](Ctx::backlog).
-    pub fn set_backlog(&mut self, peer: NodeId, bytes: u64) {
-        self.backlogs[peer.index()] = Backlog::of(bytes);
+    pub fn set_backlog(&mut self, peer: NodeId, bytes: u64, time: Time) {
+        self.backlogs[peer.index()].set_bytes(bytes, time.clock().1);
     }
 
     /// Returns the uptime at which to poll again.

@@ -22,12 +22,19 @@ pub(super) fn violation(
     describe::invariant_violation(cluster, node, found, doc)
 }
 
+fn has_evidence(cluster: &Cluster<'_>, counter: &str) -> bool {
+    match counter {
+        "completed-writes" => cluster.history.iter().any(|operation| operation.returned && !operation.is_read),
+        _ => cluster.coverage.count(counter) > 0,
+    }
+}
+
 /// Returns the result of an invariant whose check has run without a violation.
 pub(super) fn result(cluster: &Cluster<'_>, invariant: &Invariant) -> Finding {
     let property = PropertyId::invariant(invariant.name);
     match (invariant.unchecked, invariant.evidence) {
         (Some(why), _) => Finding::open(property, Reason::new(ReasonKind::NotApplicable, why, "")),
-        (None, Some(counter)) if cluster.coverage.count(counter) == 0 => {
+        (None, Some(counter)) if !has_evidence(cluster, counter) => {
             Finding::open(property, Reason::new(ReasonKind::NotApplicable, format!("the run had no `{counter}`"), ""))
         }
         (None, _) => Finding::held(property),

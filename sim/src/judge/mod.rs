@@ -307,6 +307,11 @@ impl Judge {
         self.checks.recovery.as_mut().map_or(Instant::MAX, |recovery| recovery.on_request(client, is_read, now))
     }
 
+    /// Does the same for a further attempt at that request.
+    pub(crate) fn on_retry(&mut self, client: ClientId, now: Instant) -> Instant {
+        self.checks.recovery.as_mut().map_or(Instant::MAX, |recovery| recovery.on_retry(client, now))
+    }
+
     #[inline]
     pub(crate) fn on_success(&mut self, client: ClientId, now: Instant) {
         if let Some(progress) = &mut self.checks.progress {

@@ -52,16 +52,17 @@ pub(crate) fn batch_len<T: Serialize>(sizes: Option<&Sizes>, items: impl ExactSi
 /// Flow control.
 impl<N: Node> Ctx<'_, N> {
     /// Returns the bytes that earlier events have sent to a peer, and that still wait for the link
-    /// or for the peer's processor. A message that is only late is no backlog.
+    /// or for the peer's processor. It is 0 until some bytes have been waiting for 50 ms without a
+    /// break. A message that is only late is no backlog.
     #[inline]
     pub fn backlog(&self, peer: NodeId) -> u64 {
-        self.load.backlogs.get(peer.index()).map_or(0, |backlog| backlog.bytes(self.true_time()))
+        self.load.backlogs.get(peer.index()).map_or(0, |backlog| backlog.standing_bytes(self.true_time()))
     }
 
     /// Returns whether there is a [backlog](Ctx::backlog) to any peer.
     #[inline]
     pub fn has_backlog(&self) -> bool {
-        self.load.backlogs.iter().any(|backlog| backlog.bytes(self.true_time()) > 0)
+        self.load.backlogs.iter().any(|backlog| backlog.standing_bytes(self.true_time()) > 0)
     }
 
     /// Sends a message again, unless there is a [backlog](Ctx::backlog) to the receiver. The first

@@ -64,7 +64,8 @@ pub trait Invariants<N: Node>: Clone {
     }
 
     /// Returns the counter or the milestone without which a run has given a property nothing to
-    /// compare, such as `commits`.
+    /// compare, such as `commits`. `completed-writes` stands for the successful operations other
+    /// than reads.
     fn evidence(property: &str) -> Option<&'static str> {
         let _ = property;
         None

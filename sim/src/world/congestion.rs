@@ -72,7 +72,7 @@ impl Core<'_> {
     pub(super) fn add_unread(&mut self, from: NodeId, to: NodeId, msg: Handle) {
         if !self.machines[to.index()].processor.is_empty() {
             let size = self.sizes.of_data(self.nodes().message(msg).body);
-            self.network.backlogs.add(self.route(from, to), size);
+            self.network.backlogs.add(self.route(from, to), size, self.now);
             self.machines[to.index()].intake.add_message(Unread { msg, from, size });
         }
     }

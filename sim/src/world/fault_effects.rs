@@ -137,7 +137,7 @@ impl Core<'_> {
         match action {
             Action::Links { links, .. } => {
                 for (from, to) in links {
-                    self.network.remove_rules(Route { from, to }, applied);
+                    self.network.remove_rules(Route { from, to }, applied, self.now);
                     self.release_held(Route { from, to });
                 }
             }

@@ -164,7 +164,8 @@ impl Invariants<Zab> for Monitor {
             "one-leader-an-epoch" => Some("leader-changes"),
             "event-before-data" => Some("watches-fired"),
             "observers-catch-up" => Some("observers-joined"),
-            "linearizable-writes" | "session-monotone" => Some("completed-ops"),
+            "linearizable-writes" => Some("completed-writes"),
+            "session-monotone" => Some("completed-ops"),
             _ => Some("commits"),
         }
     }

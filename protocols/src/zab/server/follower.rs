@@ -39,7 +39,7 @@ impl Follower {
                 self.update.snapshot = true;
                 ctx.reached(milestones::INSTALLED);
             }
-            Packet::Diff(diff) => self.update.diff = diff,
+            Packet::Diff(diff) => self.update.diff.extend(diff),
             Packet::NewLeader { .. } => {
                 replica.history.adopt(mem::take(&mut self.update), &replica.config, ctx);
                 replica.sync(Durable::History(replica.history.last()), ctx);

@@ -32,6 +32,12 @@ pub(crate) use rule::Party;
 pub(super) use rule::Rule;
 pub(super) use scope::Scope;
 
+/// A wait reaches the bound only after this many attempts, however patient the clients are.
+const MIN_ATTEMPTS: u64 = 8;
+
+/// An attempt with the default timeout counts in full, however short the bound is.
+const MIN_ATTEMPT_TIME: Span = Span::millis(500);
+
 #[derive(Clone)]
 pub(super) struct Recovery {
     pub(super) scope: Scope,
@@ -52,6 +58,13 @@ pub(super) struct Recovery {
     has_failed: bool,
 }
 
+/// Returns how long an unanswered attempt counts toward the bound, if the clients wait for longer.
+/// A few lost messages must not use up the bound. The connections of programs lose none.
+fn attempt_limit(cluster: &Cluster<'_>) -> Option<Span> {
+    let limit = Span::nanos(cluster.recovery_bound().as_nanos() / MIN_ATTEMPTS).max(MIN_ATTEMPT_TIME);
+    (cluster.programs.is_none() && patience(&cluster.plan.clients) > limit).then_some(limit)
+}
+
 impl Recovery {
     /// Starts at the heal. Test commands have their own deadlines.
     pub(super) fn new(cluster: &Cluster<'_>, core: &BTreeSet<NodeId>, has_ended_fault: bool) -> Recovery {
@@ -59,6 +72,9 @@ impl Recovery {
         let auditor = plan.clients.auditor();
         let mut rule =
             Rule::new(now, cluster.recovery_bound(), patience(&plan.clients), auditor.index() + 1, plan.nodes);
+        if let Some(limit) = attempt_limit(cluster) {
+            rule.limit_attempts(limit);
+        }
         // The audit times its own reads.
         rule.exempt(auditor, now);
         for client in cluster.clients() {
@@ -93,6 +109,10 @@ impl Recovery {
     #[inline]
     pub(super) fn on_request(&mut self, client: ClientId, is_read: bool, now: Instant) -> Instant {
         self.rule.as_mut().map_or(Instant::MAX, |rule| rule.request(client, is_read, now))
+    }
+
+    pub(super) fn on_retry(&mut self, client: ClientId, now: Instant) -> Instant {
+        self.rule.as_mut().map_or(Instant::MAX, |rule| rule.retry(client, now))
     }
 
     #[inline]
@@ -352,7 +372,7 @@ impl Recovery {
     fn result_of_service(&self, is_unobserved: bool) -> Finding {
         if is_unobserved {
             let cause = "no client repeated a failed request within the recovery bound";
-            let remedy = "use a workload that keeps sending reads and writes after the heal";
+            let remedy = "keep sending reads and writes after the heal, with a `clients.timeout` well below the bound";
             Finding::open(PropertyId::SERVICE, Reason::new(ReasonKind::UnobservedRecovery, cause, remedy))
         } else if self.served == self.scope.healed_at() {
             let reason = Reason::nothing_compared("no client observed a recovery after the heal");

@@ -252,12 +252,12 @@ impl Network {
             let transfer = Transfer { route, kind: name.kind, size, is_lost: dropped, arrivals: [None; 2] };
             self.has_new_transfer |= interfaces.send(index, transfer);
             if plan.bandwidth.is_some() {
-                self.backlogs.add(route, size);
+                self.backlogs.add(route, size, now);
             }
         }
         if has_rules && self.backlogs.is_enabled() {
             let narrow = self.narrow_queue(route);
-            self.backlogs.set_narrow(route, narrow);
+            self.backlogs.set_narrow(route, narrow, now);
         }
         if dropped {
             return Arrivals::default();
@@ -349,14 +349,14 @@ impl Network {
     }
 
     /// Removes a fault's rules from a link.
-    pub(crate) fn remove_rules(&mut self, route: Route, fault: usize) {
+    pub(crate) fn remove_rules(&mut self, route: Route, fault: usize, now: Instant) {
         let index = self.link(route);
         let link = &mut self.links[index];
         let before = link.rules.len();
         link.rules.retain(|rule| rule.fault != fault);
         self.rules -= before - link.rules.len();
         let narrow = self.narrow_queue(route);
-        self.backlogs.set_narrow(route, narrow);
+        self.backlogs.set_narrow(route, narrow, now);
     }
 
     /// Returns whether a rule holds such messages.

@@ -46,12 +46,16 @@ impl Core<'_> {
     /// Returns how long a client waits for an attempt at an operation after the duration, whose
     /// [patience](Core::patience) may exceed the stated one.
     #[cold]
-    pub(super) fn late_timeout(&self, operation: usize, invoked: Instant) -> Span {
+    pub(super) fn late_timeout(&self, client: ClientId, operation: usize, invoked: Instant) -> Span {
         let stated = self.plan.clients.timeout;
         if !self.may_repeat(operation) {
             Span::MAX
         } else if self.judge.borrow().is_auditing() {
             attempt_time(stated.min(FIRST_TIMEOUT), self.now.since(invoked))
+        } else if invoked >= Instant::ZERO + self.plan.duration && self.hosted.is_none() {
+            // This request only tests the recovery, which a flood of attempts must not prevent.
+            let waited = self.now.since(self.clients[client.index()].unserved_since.unwrap_or(self.now));
+            attempt_time(stated, waited).min(FIRST_TIMEOUT).max(stated)
         } else {
             stated
         }

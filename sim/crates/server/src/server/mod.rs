@@ -125,7 +125,7 @@ where
     fn run(&mut self, input: Option<Input<N>>) -> Result<(), Error> {
         let time = self.clock.now();
         NodeId::all(self.transport.nodes())
-            .for_each(|peer| self.driver.set_backlog(peer, self.transport.backlog(peer)));
+            .for_each(|peer| self.driver.set_backlog(peer, self.transport.backlog(peer), time));
         input.into_iter().for_each(|input| self.driver.push(time, input));
         while let Some(output) = self.driver.poll(time) {
             self.carry_out(output, time)?;

@@ -42,6 +42,8 @@ impl fmt::Display for Party {
 #[derive(Clone)]
 pub(in crate::judge) struct Rule {
     bound: Span,
+    /// How long an unanswered attempt counts, if the clients wait for longer than that.
+    attempt_limit: Option<Span>,
     /// Writes, reads, each client, each node and the change.
     entries: Vec<Entry>,
     /// For each client: whether its last request was a read, or `None` if it is exempt.
@@ -57,12 +59,31 @@ struct Entry {
     waiter: Waiter,
     /// The pauses that were excluded from the open wait.
     skipped: Span,
+    /// The time until which the latest attempt counts.
+    asked_until: Instant,
     /// Whether the run must continue until the open wait has ended.
     is_owed: bool,
     /// Whether a request has failed in the open wait.
     has_failed: bool,
     /// The operations of the other class that were sent for this wait since its last request.
     detours: u8,
+}
+
+impl Entry {
+    /// Excludes the time in which all requests in flight were too old to count.
+    #[inline]
+    fn skip_silence(&mut self, now: Instant) {
+        if now > self.asked_until {
+            self.skipped = self.skipped + self.waiter.skip_since(self.asked_until, now);
+            self.asked_until = now;
+        }
+    }
+
+    /// Returns when the open wait reaches the bound, unless that needs a further attempt.
+    #[inline]
+    fn deadline(&self, bound: Span) -> Option<Instant> {
+        self.waiter.deadline(bound).filter(|deadline| *deadline <= self.asked_until)
+    }
 }
 
 impl Rule {
@@ -73,12 +94,20 @@ impl Rule {
             if matches!(party, Party::Node(_) | Party::Change) {
                 waiter.request(now);
             }
-            Entry { party, waiter, skipped: Span::ZERO, is_owed: false, has_failed: false, detours: 0 }
+            let (skipped, asked_until) = (Span::ZERO, Instant::MAX);
+            Entry { party, waiter, skipped, asked_until, is_owed: false, has_failed: false, detours: 0 }
         };
         let classes = [false, true].map(|is_read| Party::Class { is_read });
         let parties = classes.into_iter().chain((0..clients).map(|index| Party::Client(ClientId::at(index))));
         let entries = parties.chain(NodeId::all(nodes).map(Party::Node)).chain([Party::Change]).map(entry).collect();
-        Rule { bound, entries, reads: vec![Some(false); clients], askers: [ClientId::at(0); 2], is_unobserved: false }
+        let (reads, askers) = (vec![Some(false); clients], [ClientId::at(0); 2]);
+        Rule { bound, attempt_limit: None, entries, reads, askers, is_unobserved: false }
+    }
+
+    /// Counts an unanswered attempt only for this time. The rest of the wait is the client's
+    /// choice, because another attempt might have succeeded.
+    pub(in crate::judge) fn limit_attempts(&mut self, limit: Span) {
+        self.attempt_limit = Some(limit);
     }
 
     #[inline]
@@ -99,7 +128,7 @@ impl Rule {
         let mut deadline = |party| {
             let entry = self.entry(party);
             step(entry);
-            entry.waiter.deadline(bound).unwrap_or(Instant::MAX)
+            entry.deadline(bound).unwrap_or(Instant::MAX)
         };
         deadline(Party::Client(client)).min(deadline(Party::Class { is_read }))
     }
@@ -108,9 +137,20 @@ impl Rule {
     #[inline]
     pub(in crate::judge) fn request(&mut self, client: ClientId, is_read: bool, now: Instant) -> Instant {
         self.reads[client.index()].iter_mut().for_each(|class| *class = is_read);
+        self.retry(client, now);
         self.update(client, |entry| {
             entry.waiter.request(now);
             entry.detours = 0;
+        })
+    }
+
+    /// Records a further attempt at a request. Returns the deadline that it sets.
+    #[inline]
+    pub(in crate::judge) fn retry(&mut self, client: ClientId, now: Instant) -> Instant {
+        let Some(limit) = self.attempt_limit else { return Instant::MAX };
+        self.update(client, |entry| {
+            entry.skip_silence(now);
+            entry.asked_until = now + limit;
         })
     }
 
@@ -125,6 +165,7 @@ impl Rule {
             self.askers[usize::from(is_read)] = client;
         }
         self.update(client, |entry| {
+            entry.skip_silence(now);
             entry.waiter.fail(now);
             entry.has_failed = true;
         })
@@ -244,7 +285,7 @@ impl Rule {
 
     /// Returns the next deadline. The rule is violated if that instant passes.
     pub(in crate::judge) fn deadline(&self) -> Option<(Instant, Party)> {
-        let deadlines = self.waits().filter_map(|(party, waiter)| Some((waiter.deadline(self.bound)?, party)));
+        let deadlines = self.entries.iter().filter_map(|entry| Some((entry.deadline(self.bound)?, entry.party)));
         deadlines.min_by_key(|(at, _)| *at)
     }
 

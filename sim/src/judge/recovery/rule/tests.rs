@@ -193,3 +193,21 @@ fn detours_are_limited_until_the_class_is_requested() {
     rule.request(client, true, Instant::ZERO);
     assert!(rule.allow_detour(reads, client));
 }
+
+#[test]
+fn the_wait_of_a_patient_client_counts_only_while_its_attempts_are_recent() {
+    let (client, at) = (ClientId::at(0), Instant::nanos);
+    let mut rule = Rule::new(Instant::ZERO, Span::nanos(6), Span::nanos(100), 1, 0);
+    rule.release(Party::Change);
+    rule.limit_attempts(Span::nanos(2));
+    assert_eq!(rule.request(client, false, at(0)), Instant::MAX);
+    assert_eq!(rule.retry(client, at(100)), Instant::MAX);
+
+    let mut served = rule.clone();
+    served.succeed(client, at(101));
+    assert!(served.is_unobserved(), "the cluster may have recovered after the bound");
+
+    assert_eq!(rule.fail(client, at(200)), Instant::MAX);
+    assert_eq!(rule.request(client, false, at(200)), at(202));
+    assert_eq!(rule.deadline().map(|(deadline, _)| deadline), Some(at(202)));
+}
