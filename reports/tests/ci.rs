@@ -61,6 +61,7 @@ fn found(signature: &str, side: Side, story: &str) -> Found {
         subject: None,
         faults: vec!["crash = { node = \"n2\", at = \"12.2s\" }".to_owned()],
         page: None,
+        synopsis: None,
         reproduce: "shaketable replay shaketable-out/crashes-17.toml".to_owned(),
     };
     Found { signature: signature.to_owned(), side, seeds: 3, example }
@@ -101,7 +102,7 @@ fn case(name: &str, verdict: Verdict) -> Case {
         recorded: Some(past),
         wavering: None,
     };
-    Case { replayed, path }
+    Case::new(replayed, path)
 }
 
 fn kept(cases: Vec<Case>) -> Regressions {
@@ -269,24 +270,24 @@ fn what_had_no_turn_is_no_success() {
     let skipped = ends(&cut_short(), "skipped");
     assert_eq!(skipped.len(), 14, "all properties of two scenarios: {skipped:?}");
     assert_eq!(cut_short().exit().code(), 3);
-    assert_snapshot!(Checklist::default().ci_human(&cut_short(), Style::Plain));
+    assert_snapshot!(Checklist::default().ci_human(&cut_short(), false, Style::Plain));
     let mut nothing = cut_short();
     nothing.own.drain(..2);
-    assert!(Checklist::default().ci_human(&nothing, Style::Plain).contains("no scenario finished\n"));
+    assert!(Checklist::default().ci_human(&nothing, false, Style::Plain).contains("no scenario finished; out of time"));
     // A property that was violated by the seeds that ran is broken.
     let mut broken = cut_short();
     broken.own[2].tested.violations.push(found("invariant/election-safety", Side::Own, "x"));
     assert_eq!(ends(&broken, "failure"), ["scenarios/raft/late.toml: invariant/election-safety"]);
     let stopped = Ci { cut_short: Some(CutShort::Interrupt), ..good() };
     assert_eq!(stopped.exit().code(), 130);
-    assert!(Checklist::default().ci_human(&stopped, Style::Plain).ends_with("interrupted\n"));
+    assert!(Checklist::default().ci_human(&stopped, false, Style::Plain).ends_with("interrupted\n"));
 }
 
 #[test]
 fn people_read_the_worst_first() {
     assert_eq!((good().exit().code(), bad().exit().code()), (0, 5));
-    assert_snapshot!(Checklist::default().ci_human(&good(), Style::Plain));
-    assert_snapshot!(Checklist::default().ci_human(&bad(), Style::Plain));
+    assert_snapshot!(Checklist::default().ci_human(&good(), false, Style::Plain));
+    assert_snapshot!(Checklist::default().ci_human(&bad(), false, Style::Plain));
 }
 
 #[test]
@@ -316,12 +317,12 @@ fn no_more_annotations_are_made_than_are_shown() {
 fn a_story_gives_the_runner_no_command() {
     let mut ci = bad();
     assert_eq!(
-        Checklist::default().ci_github_log(&ci, Style::Plain),
-        Checklist::default().ci_human(&ci, Style::Plain) + &ci_github(&ci)
+        Checklist::default().ci_github_log(&ci, false, Style::Plain),
+        Checklist::default().ci_human(&ci, false, Style::Plain) + &ci_github(&ci)
     );
     for command in ["::error::mine", "a ##[error]mine"] {
         ci.own[1].tested.violations[0].example.story = vec!["first".to_owned(), command.to_owned()];
-        let log = Checklist::default().ci_github_log(&ci, Style::Plain);
+        let log = Checklist::default().ci_github_log(&ci, false, Style::Plain);
         let token = log.lines().next().and_then(|line| line.strip_prefix("::stop-commands::")).expect("a token");
         let (text, obeyed) = log.split_once(&format!("\n::{token}::\n")).expect("commands are obeyed again");
         assert!(text.contains(command) && obeyed == ci_github(&ci), "{log}");

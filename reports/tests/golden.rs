@@ -83,6 +83,7 @@ fn found(signature: &str, side: Side, seeds: u64) -> Found {
                 "cut n1 → n4, since 11s, until the heal".to_owned(),
             ],
             page: None,
+            synopsis: None,
             reproduce: format!("shaketable replay shaketable-out/crashes-{slug}-17.toml"),
         },
     }
@@ -178,7 +179,7 @@ fn without_never(text: &str) -> String {
 }
 
 fn plain(summary: &Summary) -> String {
-    without_never(&Checklist::default().failures_first(summary, true, Style::Plain))
+    without_never(&Checklist::default().sweep_text(summary, true, Style::Plain))
 }
 
 /// Removes the zeros from the coverage, because their number grows.
@@ -205,7 +206,8 @@ fn all_as_expected_is_short_and_ends_well() {
 fn a_violation_has_the_line_that_reproduces_it() {
     let mixed = summary(vec![violated(), tested("raft/basic", 200)]);
     assert_snapshot!(plain(&mixed));
-    let reproduce = "reproduce: shaketable replay shaketable-out/crashes-invariant-election-safety-17.toml";
+    let reproduce =
+        "  next     see the steps: shaketable replay shaketable-out/crashes-invariant-election-safety-17.toml";
     assert!(plain(&mixed).lines().any(|line| line == reproduce));
     assert_eq!(mixed.exit().code(), 1);
 }
@@ -213,13 +215,13 @@ fn a_violation_has_the_line_that_reproduces_it() {
 #[test]
 fn colours_change_nothing_but_colours() {
     let mixed = summary(vec![violated(), nothing_tested(), caught("negative/forgets-vote", 16)]);
-    let colored = Checklist::default().failures_first(&mixed, true, Style::Color);
+    let colored = Checklist::default().sweep_text(&mixed, true, Style::Color);
     assert_snapshot!(without_never(&colored).replace('\x1b', "␛"));
     let mut bare = String::new();
     for (place, part) in colored.split('\x1b').enumerate() {
         bare.push_str(if place == 0 { part } else { part.split_once('m').expect("an escape ends").1 });
     }
-    assert_eq!(bare, Checklist::default().failures_first(&mixed, true, Style::Plain));
+    assert_eq!(bare, Checklist::default().sweep_text(&mixed, true, Style::Plain));
 }
 
 #[test]
@@ -296,7 +298,7 @@ fn runs_that_agree_when_traced_say_so() {
 
 #[test]
 fn every_number_is_told_as_met_or_as_never_met() {
-    let report = Checklist::default().failures_first(&summary(vec![tested("raft/basic", 200)]), true, Style::Plain);
+    let report = Checklist::default().sweep_text(&summary(vec![tested("raft/basic", 200)]), true, Style::Plain);
     let (_, numbers) = report.split_once("coverage").expect("a table, then coverage");
     let (met, never) = numbers.split_once("not hit").expect("some were never met");
     let coverage = tested("raft/basic", 200).coverage;
@@ -349,7 +351,7 @@ fn of_a_planted_bug_that_had_no_turn_nothing_is_claimed() {
 #[test]
 fn of_many_scenarios_each_folder_has_a_line_and_so_has_what_is_wrong() {
     let mut scenarios: Vec<Tested> = (0..12).map(|number| tested(&format!("raft/calm-{number}"), 100)).collect();
-    let few = Checklist::default().failures_first(&summary(scenarios.clone()), false, Style::Plain);
+    let few = Checklist::default().sweep_text(&summary(scenarios.clone()), false, Style::Plain);
     assert!(few.contains("calm-11"), "{few}");
     scenarios.push(caught("negative/forgets-vote", 17));
     let violated = Tested {
@@ -359,9 +361,9 @@ fn of_many_scenarios_each_folder_has_a_line_and_so_has_what_is_wrong() {
     };
     let unfinished = Tested { outcome: Outcome::Unfinished, ..tested("paxos/calm", 7) };
     let not_begun = Tested { seeds: Seeds { first: 0, asked: 100, ran: 0 }, ..unfinished.clone() };
-    let good = Checklist::default().failures_first(&summary(scenarios.clone()), false, Style::Plain);
+    let good = Checklist::default().sweep_text(&summary(scenarios.clone()), false, Style::Plain);
     scenarios.extend([violated, unfinished, Tested { name: "scenarios/ring/calm.toml".to_owned(), ..not_begun }]);
     let interrupted =
-        Checklist::default().failures_first(&Summary { interrupted: true, ..summary(scenarios) }, false, Style::Plain);
+        Checklist::default().sweep_text(&Summary { interrupted: true, ..summary(scenarios) }, false, Style::Plain);
     assert_snapshot!(format!("{good}\n\n{interrupted}"));
 }

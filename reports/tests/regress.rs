@@ -39,6 +39,8 @@ fn case(name: &str, verdict: Verdict, expects: Expects, faithful: Faithful) -> C
         left: None,
     };
     Case {
+        page: None,
+        synopsis: None,
         replayed: Replayed {
             scenario: path.clone(),
             protocol: "raft/forgets-vote".to_owned(),

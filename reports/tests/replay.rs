@@ -2,8 +2,8 @@
 
 use insta::assert_snapshot;
 use shaketable_reports::{
-    Bar, Expects, Faithful, Judgement, Left, Matches, Part, Past, Replayed, RunSummary, Share, Split, SplitPoint,
-    Style, replayed,
+    Bar, Expects, Faithful, Judgement, Left, Matches, Part, Past, ReplayReport, Replayed, RunSummary, Share, Split,
+    SplitPoint, Style,
 };
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::CheckKind;
@@ -11,7 +11,18 @@ use shaketable_sim::check::{Verdict, Violation};
 use shaketable_sim::result::Checkpoint;
 
 fn report(replay: &Replayed) -> String {
-    replayed(replay, None, &RunSummary::default(), true, Style::Plain)
+    let report = ReplayReport {
+        replayed: replay,
+        recording: None,
+        summary: &RunSummary::default(),
+        lead_lines: None,
+        untested: None,
+        held: "linearizable".to_owned(),
+        remarks: Vec::new(),
+        next: None,
+        is_full: true,
+    };
+    report.text(Style::Plain)
 }
 
 fn violation(property: &str) -> Verdict {
@@ -97,8 +108,9 @@ fn judged(replay: &Replayed) -> (Judgement, u8) {
     (replay.judgement(), replay.exit().code())
 }
 
+/// Returns the verdict, without its mark and its seed.
 fn last_line(replay: &Replayed) -> String {
-    report(replay).lines().last().expect("a report has lines").to_owned()
+    report(replay).trim_end().rsplit_once("  seed 17: ").expect("a report ends with its verdict").1.to_owned()
 }
 
 #[test]
@@ -107,7 +119,7 @@ fn a_run_by_itself_tells_its_verdict() {
     assert_eq!(judged(&failing), (Judgement::Alone, 1));
     assert_snapshot!(report(&failing));
     assert_eq!(judged(&run(Verdict::Pass)), (Judgement::Alone, 0));
-    assert_eq!(last_line(&run(Verdict::Pass)), "pass");
+    assert!(report(&run(Verdict::Pass)).ends_with("\nPASS  seed 17: linearizable\n"));
     assert_eq!(run(Verdict::inconclusive("too long")).exit().code(), 3);
     assert_eq!(run(Verdict::AssumptionExceeded("no quorum".to_owned())).exit().code(), 4);
 }

@@ -328,9 +328,10 @@ fn check_scenario(file: &Path, tables: Tables) -> Result<String, String> {
     let options = Options { threads: threads(None), deadline: None, fresh: None, interrupt: &NEVER };
     let (mut done, _) = ci(&scenarios, &options, &mut cases, |_| {});
     cases.draw(done.own.iter_mut().map(|examined| &mut examined.tested));
+    cases.draw_regressions(&mut done.regressions);
     let checklist = checklist(&scenarios);
     if done.exit() != Exit::Pass {
-        return Err(checklist.ci_human(&done, Style::Plain));
+        return Err(checklist.ci_human(&done, false, Style::Plain));
     }
     let omissions = done.own.iter().flat_map(|examined| checklist.omissions(&examined.tested));
     Ok(omissions.map(|line| format!("note: {}: {line}\n", name(file))).collect())

@@ -369,8 +369,8 @@ fn a_run_and_its_history_have_the_same_verdict_sampled() {
                 shaketable(&["replay", "--full", scenario, "--seed", &seed, "--history", history, "--trace", trace]);
             let checked = json(&[history, trace]);
             let verdict = match run.stdout.lines().last() {
-                Some("pass") => "holds",
-                Some(last) if last.starts_with("violation of linearizability/") => "violated",
+                Some(last) if last.starts_with("PASS  ") => "holds",
+                Some(last) if last.contains("violation of linearizability/") => "violated",
                 _ => continue, // Another check ended the run.
             };
             for file in checked["files"].as_array().expect("files") {

@@ -45,7 +45,7 @@ fn a_good_project_is_green_in_all_reports_at_once() {
     let files = ["--junit", &junit, "--json", &results, "--summary", &summary];
     let output = shaketable(&[&["ci", &dir, "--fresh-from", "0123abc", "--fresh", "4"], &files[..]].concat());
     assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
-    for words in ["caught at seed", "still fails", "fresh seeds from 0123abc"] {
+    for words in ["caught at seed", "still fails", "fresh from 0123abc"] {
         assert!(output.stdout.contains(words), "`{words}` is missing in {}", output.stdout);
     }
     let results = json(&text(Path::new(&results)));
@@ -203,5 +203,5 @@ fn where_nothing_was_finished_nothing_is_as_expected() {
     let output = shaketable(&["ci", &dir, "--for", "0s"]);
     assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
     assert!(output.stdout.contains("no scenario finished"), "{}", output.stdout);
-    assert!(!output.stdout.contains("scenarios as expected"), "{}", output.stdout);
+    assert!(!output.stdout.contains("PASS  "), "{}", output.stdout);
 }

@@ -83,12 +83,14 @@ fn a_found_bug_is_saved_and_replays_exactly() {
     let out = folder.join("out");
     let found = shaketable(&["run", &wrong, "--out", out.to_str().expect("text")]);
     assert_eq!(found.code, Some(1), "a scenario that expects a pass fails: {}{}", found.stdout, found.stderr);
-    let mut lines = found.stdout.split("\n\n").next().expect("a violation").lines().rev();
-    let page = lines.next().and_then(|line| line.strip_prefix("page:      ")).expect("the last line names a page");
+    let mut lines =
+        found.stdout.split("\n\n").find(|part| part.starts_with("FAIL  ")).expect("a violation").lines().rev();
+    let page =
+        lines.next().and_then(|line| line.trim_start().strip_prefix("or open ")).expect("the last line names a page");
     let text = std::fs::read_to_string(page).expect("a page");
     assert!(text.starts_with("<!doctype html>") && text.contains("invariant/read-quorum: raft/local-reads, seed "));
     let last = lines.next().expect("output");
-    let case = last.strip_prefix("reproduce: shaketable replay ").expect("the last line but one reproduces it");
+    let case = last.split_once("see the steps: shaketable replay ").expect("the last line but one reproduces it").1;
     let replayed = shaketable(&["replay", case]);
     assert_eq!(replayed.code, Some(1), "{}{}", replayed.stdout, replayed.stderr);
     assert!(replayed.stdout.contains("still fails"), "{}", replayed.stdout);
@@ -229,9 +231,9 @@ fn what_a_seed_draws_by_a_strategy_is_reproduced_with_it() {
     let words: Vec<&str> = command.split(' ').skip(1).collect();
     assert!(command.starts_with("shaketable replay") && command.ends_with(" --strategy swarm"), "{command}");
     let digest = found["digest"].as_str().expect("a digest");
-    let again = shaketable(&words);
+    let again = shaketable(&[&words[..], &["--full"]].concat());
     assert!(again.code == Some(1) && again.stdout.contains(digest), "{}{}", again.stdout, again.stderr);
-    let otherwise = shaketable(&words[..4]);
+    let otherwise = shaketable(&[&words[..4], &["--full"]].concat());
     assert!(!otherwise.stdout.contains(digest), "without the strategy it is another run: {}", otherwise.stdout);
     // Commands that continue from this case draw the same.
     let small = folder.join("small.toml");

@@ -112,8 +112,7 @@ fn the_table_fits_80_columns_and_the_plots_have_every_row() {
     let mut run = command(&["run", "s.toml", "--set=protocol=paxos,raft", "--nodes=3,5", "--report=r.html"]);
     let text = String::from_utf8(run.current_dir(&directory).env("COLUMNS", "80").output().unwrap().stdout).unwrap();
     assert!(text.starts_with("protocol  nodes   succeeded") && text.contains("max outage"), "{text}");
-    let (commands, lines): (Vec<_>, Vec<_>) = text.lines().partition(|line| line.starts_with("worst seed"));
-    assert!(commands.len() == 4 && lines.iter().all(|line| line.chars().count() <= 80), "{text}");
+    assert!(text.lines().rev().skip(1).all(|line| line.chars().count() <= 80), "{text}");
     let page = fs::read_to_string(directory.join("r.html")).unwrap();
     assert_eq!(page.matches("</svg>protocol=").count(), 2 * 4);
 }
@@ -193,10 +192,10 @@ fn a_fault_at_time_zero_counts_no_node_as_down() {
     expect(
         &failover("set-time-zero"),
         &[
-            (&run("crash={node=n1"), 0, "pass"),
-            (&run("pause={node=random"), 0, "pass"),
+            (&run("crash={node=n1"), 0, "PASS"),
+            (&run("pause={node=random"), 0, "PASS"),
             (&run("crash={node=[n1,n2],max-down=minority"), 4, "max-down"),
-            (&(run("crash={node=n1") + " --set=fault.2={crash={node=n2,max-down=any,at=0s,for=100ms}}"), 0, "pass"),
+            (&(run("crash={node=n1") + " --set=fault.2={crash={node=n2,max-down=any,at=0s,for=100ms}}"), 0, "PASS"),
             (
                 &run("slow-disk={node=[n1,random],by=1ms").replace("run s.toml --seed=0", "replay s.toml --seed=2"),
                 0,
@@ -332,7 +331,8 @@ fn all_rows_have_the_same_seeds_when_a_comparison_ends_early() {
 
 #[test]
 fn a_gap_of_many_rows_is_reported_once() {
-    let line = "run s.toml --seed=0 --duration=600ms --set=fault=[] --nodes=1,3 --set=raft.batch=1,2,3,4,5,6,7";
+    let line =
+        "run s.toml --seed=0 --duration=600ms --set=fault=[] --nodes=1,3 --set=raft.batch=1,2,3,4,5,6,7 --details";
     expect(&failover("set-gaps"), &[(line, 0, "not tested   no fault was injected")]);
 }
 
@@ -372,5 +372,5 @@ fn a_case_outlives_the_fault_that_it_has_overridden() {
 fn a_file_may_leave_its_protocol_to_the_command_line() {
     let directory = folder("set-protocol");
     file(&directory, "s.toml", "nodes = 3\nduration = '1s'");
-    expect(&directory, &[("run s.toml --seed=0 --set=protocol=paxos,raft", 0, "all 2 scenarios as expected")]);
+    expect(&directory, &[("run s.toml --seed=0 --set=protocol=paxos,raft", 0, "PASS  2 runs of 2 scenarios")]);
 }

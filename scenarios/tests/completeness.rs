@@ -74,7 +74,7 @@ fn a_second_sweep_keeps_the_shards_of_the_first() {
     expect(&directory, &[("run bad.toml --shard=1/1", 1, "1 scenario failing")]);
     let first = format!("shaketable-out/{}", names(&directory.join("shaketable-out"))[0]);
     expect(&directory, &[("run bad.toml --set=protocol=raft --shard=1/1", 0, ""), ("merge", 2, "different sweeps")]);
-    expect(&directory, &[(&format!("merge {first}"), 1, "reproduce: ")]);
+    expect(&directory, &[(&format!("merge {first}"), 1, "see the steps: ")]);
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn ci_generates_the_faults_of_a_file_that_states_none() {
     let open = "protocol = 'raft/forgets-vote'\nseeds = '24..25'\ncheck.disable = ['invariant/restart']";
     file(&directory, "open.toml", open);
     file(&directory, "calm.toml", &format!("{open}\nnodes = 3\nduration = '1s'"));
-    expect(&directory, &[("ci open.toml", 1, "reproduce: "), ("ci calm.toml", 0, "")]);
+    expect(&directory, &[("ci open.toml", 1, "see the steps: "), ("ci calm.toml", 0, "")]);
 }
 
 #[test]

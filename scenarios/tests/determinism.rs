@@ -39,10 +39,10 @@ const RUNS: [(&str, u64); 22] = [
 
 /// Returns the digest of a run, in a process of its own.
 fn digest(scenario: &str, seed: u64) -> String {
-    let output = shaketable(&["replay", &format!("scenarios/{scenario}.toml"), "--seed", &seed.to_string()]);
-    let line = output.stdout.lines().find(|line| line.trim_start().starts_with("digest"));
-    let line = line.unwrap_or_else(|| panic!("no digest in\n{}{}", output.stdout, output.stderr));
-    line.split_whitespace().last().expect("a digest").to_owned()
+    let path = format!("scenarios/{scenario}.toml");
+    let output = shaketable(&["replay", &path, "--seed", &seed.to_string(), "--format=json"]);
+    let result: serde_json::Value = output.stdout.parse().unwrap_or_else(|_| panic!("{}", output.stderr));
+    result["digest"].as_str().expect("a digest").to_owned()
 }
 
 #[test]

@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use crate::common::{ROOT, command, files, json_in, shaketable};
+use crate::common::{ROOT, assert_contains, command, file, files, folder, json_in, shaketable};
+use crate::scale::scaled;
 
 /// The responses that each protocol may send only after a sync.
 const ACKNOWLEDGEMENTS: [(&str, &[&str]); 3] =
@@ -32,58 +33,50 @@ fn a_missing_sync_is_explained_by_the_acknowledgement() {
     }
 }
 
-/// Returns whether a first screen has given up everything that may give way to its steps: context,
-/// lanes, a second band of frames, and their sentences unless it is about a stall.
-fn has_only_steps(screen: &str) -> bool {
-    let head = screen.split("\n 1. ").next().unwrap_or_default();
-    let is_band = |part: &&str| {
-        ["at ", "(a) ", "(b) ", "(c) ", "(d) "]
-            .iter()
-            .any(|it| part.starts_with(' ') && part.trim_start().starts_with(it))
-    };
-    let context = ["  earlier, ", "  recent data ", "\n  protocol ", " │ "];
-    head.split("\n\n").filter(is_band).count() <= 1
-        && !context.iter().any(|part| screen.contains(part))
-        && (screen.starts_with("violated: liveness/") || !screen.contains("\n(a) "))
+/// Returns the explanation of a directed scenario in a terminal of this width.
+fn screen(path: &Path, columns: &str) -> String {
+    let output = command(&["replay", "--seed=0"]).arg(path).env("COLUMNS", columns).output().unwrap();
+    String::from_utf8(output.stdout).unwrap()
 }
 
 #[test]
-fn context_gives_way_to_the_steps_until_the_first_screen_has_55_lines() {
-    for name in ["raft-commits-old-term", "raft-votes-twice", "paxos-accepts-below-promise", "ring-stale-ring"] {
-        let path = format!("{ROOT}/scenarios/negative/directed/{name}.toml");
-        let output = command(&["replay", "--seed=0", &path]).env("COLUMNS", "80").output().unwrap();
-        let text = String::from_utf8(output.stdout).unwrap();
-        let words = Vec::from_iter(text.split_whitespace()).join(" ");
-        assert!(text.lines().count() <= 55 && words.contains("The check fails here."), "{text}");
-    }
-}
+fn an_explanation_has_all_its_steps_and_ends_with_the_answer_sampled() {
+    let mut paths = files(&["scenarios/negative/directed"], "toml");
+    let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
+    paths.retain(|path| ACKNOWLEDGEMENTS.iter().any(|(protocol, _)| name(path).starts_with(protocol)));
+    for (path, columns) in paths.iter().step_by(scaled(9, 1)).zip(["100", "80"].into_iter().cycle()) {
+        let text = screen(path, columns);
+        let end = Vec::from_iter(text.lines().rev().take(24));
+        let has = |start: &str| end[1..].iter().any(|line| line.starts_with(start));
+        assert!(end[0].starts_with("FAIL  seed 0") && has("FAIL  ") && has("  check ") && has("  next "), "{text}");
+        let is_command = |line: &&str| line.starts_with("  next ") || *line == end[0];
+        let fits = |line: &str| line.chars().count() <= columns.parse().unwrap();
+        assert!(text.lines().filter(|line| !is_command(line)).all(fits), "{text}");
 
-#[test]
-#[ignore = "nightly"]
-fn a_replay_shows_all_steps_and_accuses_no_sync_of_another_bug() {
-    for path in files(&["scenarios/negative/directed"], "toml") {
-        let name = path.file_name().unwrap().to_str().unwrap();
-        if !ACKNOWLEDGEMENTS.iter().any(|(protocol, _)| name.starts_with(protocol)) {
-            continue;
-        }
-        let output = command(&["replay", "--seed=0"]).arg(&path).env("COLUMNS", "80").output().unwrap();
-        let text = String::from_utf8(output.stdout).unwrap();
-        assert!(text.starts_with("violated: ") && (text.lines().count() <= 55 || has_only_steps(&text)), "{text}");
         let rows = json_in(Path::new(ROOT), &format!("replay {} --seed=0", path.display()))["explanation"].take();
         for step in rows.as_array().into_iter().flatten().filter_map(|row| row["step"].as_u64()) {
-            assert!(text.contains(&format!("\n{step:>2}. ")), "step {step} is missing in:\n{text}");
+            let is_row = |line: &str| line.trim_start_matches(['✗', '▶', ' ']).starts_with(&format!("{step}  "));
+            assert!(text.lines().any(is_row), "step {step} is missing in:\n{text}");
         }
-        assert!(name.contains("before-sync") || !text.contains("\n  cause "), "{text}");
+        assert!(name(path).contains("before-sync") || !text.contains("before it has synced"), "{text}");
     }
+}
+
+#[test]
+fn the_fault_of_a_deposed_leader_is_a_step_however_many_others_there_are() {
+    let directory = folder("crowded-steps");
+    let scenario = "protocol = 'raft/local-reads'\nnodes = 5\nduration = '20s'\nraft.elections = 'plain'\n\
+        check.consensus = false\nheal = { at = '14s', within = '5s' }\n\
+        clients = { count = 6, workload = 'register', keys = 1, reads = 90 }\n\
+        [[fault]]\nisolate = { node = 'leader', every = ['500ms', '2s'], for = ['500ms', '2s'] }";
+    let text = screen(Path::new(&file(&directory, "s.toml", scenario)), "100");
+    assert_contains(&text, &["fault  isolate n2 until", "\n▶ ", "\n✗ ", "FAIL  stale read: c4's read k1 returned"]);
 }
 
 #[test]
 fn the_key_event_is_the_stale_read_even_if_the_checker_rejects_a_later_one() {
     let text = shaketable(&["replay", "scenarios/negative/paxos-lease-ignores-clock-bound.toml", "--seed=1"]).stdout;
-    assert!(
-        text.lines().any(|line| line.starts_with("  key event") && line.contains("still acts as leader")),
-        "{text}"
-    );
+    assert!(text.lines().any(|line| line.starts_with("  look at") && line.contains("still acts as leader")), "{text}");
 }
 
 /// Returns the string literals that directly follow `marker` in the matching files of a directory.

@@ -23,7 +23,7 @@ fn screen(scenario: &str, seed: u64) -> String {
 /// Returns all frames of a directed scenario, their sentences and the legend.
 fn figure(name: &str) -> String {
     let report = replay(&format!("negative/directed/{name}"), &["--seed=0", "--full"]);
-    let parts = Vec::from_iter(report.split("\n\n").skip(1));
+    let parts = Vec::from_iter(report.split("\n\n"));
     let sentences = parts.iter().position(|part| part.starts_with("(a) ")).unwrap_or_else(|| panic!("{report}"));
     parts[..=sentences].join("\n\n")
 }
@@ -64,7 +64,7 @@ fn every_directed_failure_of_the_core_protocols_has_a_figure_in_80_columns() {
         let name = path.file_stem().and_then(|name| name.to_str()).expect("a name");
         if ["raft-", "paxos-", "synod-", "ring-"].iter().any(|protocol| name.starts_with(protocol)) {
             let screen = screen(&format!("negative/directed/{name}"), 0);
-            let starts_with = |check: &&str| screen.starts_with(&format!("violated: {check}"));
+            let starts_with = |check: &&str| screen.contains(&format!("violation of {check}"));
             // These two are about no data.
             if ["invariant/", "linearizability/"].iter().any(starts_with)
                 && !["invariant/read-quorum", "invariant/lease-quorum"].iter().any(starts_with)
@@ -93,7 +93,7 @@ fn a_long_failure_numbers_only_the_history_of_its_subject() {
     let ring = steps(root, "replay scenarios/negative/ring-stale-ring.toml --seed=13");
     assert!(ring.len() <= MAX_STEPS && ring.iter().any(|step| step.contains("adopts ring 28")), "{ring:#?}");
     assert!(ring.iter().any(|step| step.contains("reconfigure") && step.contains("[n3, n4, n5, n6]")), "{ring:#?}");
-    assert!(screen("negative/ring-stale-ring", 13).contains("for a shorter run: shaketable shrink "));
+    assert!(screen("negative/ring-stale-ring", 13).contains("shorten it: shaketable shrink "));
 }
 
 #[test]
@@ -237,16 +237,14 @@ fn a_vote_is_synced_exactly_if_a_power_loss_would_leave_it() {
 fn a_long_value_is_spelled_out_once() {
     let screen = screen("negative/paxos-acks-before-sync", 0);
     let value = screen.split_once("    A = ").and_then(|(_, rest)| rest.split([' ', '\n']).next()).expect("a legend");
-    let steps = &screen[..screen.find("`--step N`").expect("a hint")];
+    let steps = &screen[..screen.find("\nFAIL  ").expect("a finding")];
     assert!(steps.matches(&format!("id {value},")).count() == 0 && steps.matches(" = A ").count() > 2, "{screen}");
 }
 
 #[test]
-fn only_data_on_which_nodes_differ_is_called_disputed() {
-    let agreed = screen("negative/ring-acks-before-sync", 0);
-    assert!(agreed.starts_with("violated: ") && !agreed.contains("  disputed  "), "{agreed}");
-    let screen = screen("negative/raft-forgets-vote", 0);
-    assert!(screen.contains("  disputed    vote: for n2 in term 1 on n1 and n2; none on n3"), "{screen}");
+fn the_title_of_a_figure_says_on_what_the_nodes_differ() {
+    let result = json_in(Path::new(ROOT), "replay scenarios/negative/raft-forgets-vote.toml --seed=0");
+    assert_eq!(result["figure"]["title"], "vote: for n2 in term 1 on n1 and n2; none on n3");
 }
 
 #[test]

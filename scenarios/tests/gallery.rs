@@ -75,12 +75,10 @@ fn page((title, name, famous): (&str, &str, &str)) -> String {
     let explained = output_of(&["explain", &format!("{protocol}/{bug}")]);
     let seed = ["--seed", "1"];
     let replayed = shaketable(&[&["replay", "--full", &path][..], &seed].concat()).stdout;
-    let story: String = replayed
-        .lines()
-        .skip_while(|line| *line != "  counterexample")
-        .skip(1)
-        .take_while(|line| line.starts_with("        "))
-        .fold(String::new(), |text, line| text + line.get(14..).unwrap_or_default() + "\n");
+    let finding = replayed.lines().skip_while(|line| !line.starts_with("FAIL  "));
+    let story = String::from_iter(
+        finding.map_while(|line| (!line.starts_with("  check ")).then(|| format!("{}\n", &line[6..]))),
+    );
     assert!(!story.is_empty(), "{name} violates nothing: {replayed}");
     let shown = |shape: &str| output_of(&[&["trace", &path, "--as", shape, "--width", WIDTH][..], &seed].concat());
     let difference = output_of(&[&["diff", &path, "--reference"][..], &seed].concat());

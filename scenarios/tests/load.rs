@@ -115,7 +115,7 @@ fn the_downtime_is_the_sum_of_the_outages() {
     assert!(outage < 1.6e9 && (1.95e9..3e9).contains(&downtime), "{outage} {downtime}");
     // The first election takes about 0.2 of the 7 s.
     assert!((uptime / 1e6 - (1.0 - downtime / 6.8e9)).abs() < 0.01, "{uptime}");
-    assert_contains(&text(&directory, &[], 0), &[" downtime "]);
+    assert_contains(&text(&directory, &["--details"], 0), &[" downtime"]);
     assert_eq!(figures(&project("uptime", CALM), "", ["downtime", "uptime"]), [0.0, 1e6]);
 }
 
@@ -301,5 +301,5 @@ fn a_late_change_counts_with_all_that_it_moves() {
 fn the_end_of_a_run_waits_for_a_change_that_a_fault_has_held_up() {
     let faults = "fault = [{ crash = { node = 'n4', at = '200ms' } }, \
         { reconfigure = { node = 'n1', members = 'all', at = '500ms' } }]";
-    assert_contains(&text(&project("held-up", &format!("{JOIN}{faults}")), &["--seeds=0..5"], 0), &["5 passing runs"]);
+    assert_contains(&text(&project("held-up", &format!("{JOIN}{faults}")), &["--seeds=0..5"], 0), &["PASS 5 runs: "]);
 }

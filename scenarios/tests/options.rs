@@ -48,7 +48,7 @@ fn a_long_sweep_ends_at_its_limit_or_its_first_failure() {
         &directory,
         &[
             ("run good.toml --seeds=0..100000000 --for=1s --jobs=1", 3, ""),
-            ("run good.toml --seeds=random:100000000 --for=1s --jobs=1", 0, "pass"),
+            ("run good.toml --seeds=random:100000000 --for=1s --jobs=1", 0, "PASS"),
             ("run good.toml --for=1ns", 3, ""),
         ],
     );
@@ -59,7 +59,7 @@ fn a_trace_replays_while_its_scenario_is_unchanged() {
     let directory = project("replay-trace");
     expect(
         &directory,
-        &[("replay bad.toml --seed=1 --trace=t.ndjson", 1, ""), ("replay t.ndjson", 1, "seed        1")],
+        &[("replay bad.toml --seed=1 --trace=t.ndjson", 1, ""), ("replay t.ndjson", 1, "FAIL  seed 1, at ")],
     );
     let trace = fs::read_to_string(directory.join("t.ndjson")).unwrap();
     file(&directory, "cut.ndjson", trace.trim_end().rsplit_once('\n').unwrap().0);

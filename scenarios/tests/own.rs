@@ -189,7 +189,7 @@ fn kinds_that_a_cluster_has_none_of_are_not_missed() {
     let heal = "[heal]\nat = \"500ms\"\nwithin = \"400ms\"\n";
     let folder = with_scenario("own-kinds", &format!("protocol = \"bank\"\n{CALM}{heal}"));
     let (code, told) = bank_says(&folder, &["run", "it.toml"]);
-    assert!(code == 0 && told.contains("pass") && !told.contains("exceeded"), "{told}");
+    assert!(code == 0 && told.contains("PASS") && !told.contains("exceeded"), "{told}");
 }
 
 fn an_invariant_that_is_off_hides_none_that_is_on() {

@@ -105,7 +105,7 @@ fn the_last_line_says_that_an_assumption_was_exceeded() {
     let scenario = "scenarios/tests/.verdicts/syncs-ignored.toml";
     let output = shaketable(&["run", scenario, "--seeds=0..3", "--out", out.to_str().expect("text")]);
     let last = output.stdout.lines().last().expect("a report");
-    assert!(last == "not as expected: assumption exceeded", "{}", output.stdout);
+    assert!(last.starts_with("UNTESTED  assumption exceeded in "), "{}", output.stdout);
 }
 
 /// Returns the lines of the trace of a scenario.

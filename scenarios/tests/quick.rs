@@ -40,10 +40,10 @@ macro_rules! commands {
 }
 
 commands! {
-    run: ("run good.toml", 0, "pass"), ("run bad.toml", 1, "reproduce: "), ("run absent.toml", 2, "cannot read");
+    run: ("run good.toml", 0, "PASS"), ("run bad.toml", 1, "see the steps: "), ("run absent.toml", 2, "cannot read");
     merge: ("run bad.toml --shard=1/2 --out=parts", 1, ""), ("run bad.toml --shard=2/2 --out=parts", 1, ""),
-        ("merge parts", 1, "reproduce: ");
-    hunt: ("hunt bad.toml --strategy=file --runs=2 --from=0", 1, "found: invariant/");
+        ("merge parts", 1, "see the steps: ");
+    hunt: ("hunt bad.toml --strategy=file --runs=2 --from=0", 1, "  invariant/");
     ci: ("ci good.toml --format=junit", 0, "failures=\"0\""), ("ci bad.toml --format=junit", 1, "<failure");
     replay_and_check: ("replay good.toml --seed=0 --history=seen.ndjson", 0, "digest"),
         ("check seen.ndjson", 0, "linearizable");
@@ -73,7 +73,7 @@ fn demo_starts() {
 fn assert_catches_a_bug(name: &str) {
     let protocol = shaketable_protocols::all().into_iter().find(|one| one.name == name).expect("a protocol");
     let line = format!("run examples:/negative/directed/{name}-{}.toml", protocol.bugs[0].name);
-    expect(&folder(name), &[(&line, 0, "caught at seed")]);
+    expect(&folder(name), &[(&line, 0, "caught 1 expected violation")]);
 }
 
 macro_rules! protocols {
@@ -116,7 +116,7 @@ fn a_fault_that_max_down_prevents_in_every_run_is_no_pass() {
         { crash = { node = 'n1', at = '500ms' } }, { crash = { node = 'n2', at = '600ms', max-down = 'minority' } }]\n";
     file(&directory, "s.toml", scenario);
     file(&directory, "waived.toml", &format!("{scenario}expect.every-fault-strikes = false"));
-    expect(&directory, &[("run s.toml", 4, "remove `max-down`"), ("run waived.toml", 0, "pass")]);
+    expect(&directory, &[("run s.toml", 4, "remove `max-down`"), ("run waived.toml", 0, "PASS")]);
     expect(
         &directory,
         &[("run s.toml --seed=0", 4, "remove `max-down`"), ("replay s.toml --seed=0", 4, "remove `max-down`")],
@@ -130,7 +130,7 @@ fn a_command_that_the_protocol_ignores_is_no_pass() {
     let joint = "raft.membership = 'joint'";
     for (protocol, fault, keys, code, part) in [
         ("raft", reconfigure, "", 4, "`membership`"),
-        ("raft", reconfigure, joint, 0, "1 passing run, with effective faults"),
+        ("raft", reconfigure, joint, 0, "recovered from 1 fault"),
         ("raft", &reconfigure.replace("leader", "follower"), joint, 4, "\"leader\"`"),
         ("paxos", reconfigure, "", 4, "`alpha`"),
         ("raft", "reconfigure = { node = 'leader', members = 'all', at = '900ms' }", joint, 4, "other `members`"),

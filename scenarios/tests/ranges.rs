@@ -31,7 +31,7 @@ fn a_range_is_plotted_and_names_the_highest_value_within_the_bounds() {
     let arguments = Vec::from_iter(line.split(' ').chain(["--report=r.html"]));
     let text = String::from_utf8(command(&arguments).current_dir(&directory).output().unwrap().stdout).unwrap();
     assert_contains(&text, &["the highest `network.delay` that meets the bounds is 3ms; 4ms misses them"]);
-    assert_eq!(text.matches("\nreproduce: ").count(), 1, "only the first miss is explained: {text}");
+    assert_eq!(text.matches("  next  ").count(), 1, "only the first miss is explained: {text}");
     let plot = Vec::from_iter(text.lines().filter(|line| line.contains(['┤', '│']) && !line.contains("seeds")));
     let bound = plot.iter().position(|line| line.contains('┄')).expect("the line of the bound");
     let marks = |lines: &[&str]| lines.concat().matches('●').count();
@@ -58,7 +58,7 @@ fn a_wrong_range_is_refused_and_seeds_keep_their_own() {
             ("run s.toml --set=nodes=9..3", 2, "is reversed"),
             ("run s.toml --set=clients.count=1..1000:1", 2, "more than 64 values"),
             ("run s.toml --set=ring={racks=1..3}", 2, "--set ring.racks=1..3"),
-            ("run s.toml --set=seeds=0..3 --set=network.delay=1ms", 0, "3 passing runs"),
+            ("run s.toml --set=seeds=0..3 --set=network.delay=1ms", 0, "PASS  3 runs"),
         ],
     );
 }

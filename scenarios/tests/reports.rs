@@ -50,7 +50,7 @@ fn a_sweep_is_told_as_a_page_and_as_markdown() {
     assert_eq!(run(&markdown).stdout, output.stdout, "what is printed does not depend on the report");
     let text = fs::read_to_string(&markdown).expect("the report");
     for part in [
-        "not as expected",
+        "FAIL: ",
         "invariant/election-safety",
         "| `raft/forgets-vote` |",
         "| `crash` |",
@@ -71,7 +71,7 @@ fn a_hunt_shows_what_it_found_and_how_its_search_grew() {
     let output = shaketable(&[&args[..], &more].concat());
     assert_eq!(output.code, Some(1), "{}{}", output.stdout, output.stderr);
     assert!(count_valid_links(&page) >= 1);
-    assert!(output.stdout.contains("\npage:      "), "{}", output.stdout);
+    assert!(output.stdout.contains(" or open "), "{}", output.stdout);
     let text = fs::read_to_string(&page).expect("the page");
     for part in ["<polyline", "invariant/read-quorum", "Coverage points", "Coverage over time"] {
         assert!(text.contains(part), "{part}");
@@ -136,15 +136,15 @@ fn a_report_that_cannot_be_written_is_refused_before_anything_runs() {
 }
 
 #[test]
-fn run_begins_with_the_violation_and_shrink_writes_a_page() {
+fn run_ends_with_the_violation_and_shrink_writes_a_page() {
     let folder = folder("reports-first");
     let (scenario, out) = (wrong(&folder, "directed/raft-votes-twice"), folder.to_str().expect("text"));
     let run = |more: &[&str]| shaketable(&[&["run", &scenario, "--seed=0", "--out", out], more].concat()).stdout;
     for (text, has_counters) in [(run(&[]), false), (run(&["--details"]), true)] {
-        assert!(text.starts_with("violated: ") && text.contains("\nnot hit") == has_counters, "{text}");
+        assert!(text.ends_with("\nFAIL  1 of 1 run\n") && text.contains("\nnot hit") == has_counters, "{text}");
     }
     let text = shaketable(&["shrink", &scenario, "--seed=0", "--runs=50", "--to", &format!("{out}/small.toml")]).stdout;
-    assert!(text.ends_with(&format!("page:      {out}/small.html\n")), "{text}");
+    assert!(text.ends_with(&format!("or open {out}/small.html\n")), "{text}");
     shaketable(&["replay", &format!("{out}/small.toml"), "--page", &format!("{out}/replayed.html")]);
     assert!(
         fs::read(folder.join("small.html")).expect("a page") == fs::read(folder.join("replayed.html")).expect("a page")

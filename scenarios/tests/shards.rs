@@ -76,7 +76,11 @@ fn merged_shards_print_and_leave_what_one_run_prints_and_leaves_sampled() {
         assert_eq!(files(&out), files(&whole));
     }
     let merged = shaketable(&["merge", text(&folder.join("sheets-3")), "--out", text(&out)]);
-    let case = merged.stdout.lines().find_map(|line| line.strip_prefix("reproduce: shaketable ")).expect("a command");
+    let case = merged
+        .stdout
+        .lines()
+        .find_map(|line| Some(line.split_once("see the steps: shaketable ")?.1))
+        .expect("a command");
     let replayed = shaketable(&case.split(' ').collect::<Vec<_>>());
     assert_eq!(replayed.code, Some(1), "{case}: {}{}", replayed.stdout, replayed.stderr);
 }

@@ -28,7 +28,7 @@ fn a_pass_shows_its_leaders_and_a_sweep_its_worst_outage() {
     let worst = (0..2).max_by_key(|seed| runs[*seed]["longest-outage"]["duration"].as_u64().unwrap()).unwrap();
     expect(
         &directory,
-        &[("run s.toml", 0, &format!("in seed {worst}")), ("replay s.toml --seed=0", 0, "becomes leader")],
+        &[("run s.toml --details", 0, &format!("in seed {worst}")), ("replay s.toml --seed=0", 0, "becomes leader")],
     );
 }
 
@@ -40,7 +40,7 @@ fn a_bound_fails_exactly_if_the_summary_exceeds_it() {
         ("max-latency.max", &summary["waits"]["max"], "liveness/latency"),
         ("max-latency.p90", &summary["waits"]["p90"], "liveness/latency"),
     ] {
-        for (code, text) in [(0, "pass"), (1, signature)] {
+        for (code, text) in [(0, "the bounds were met"), (1, signature)] {
             let directory = failover("bounds", &format!("{key} = '{}ns'", figure.as_i64().unwrap() - i64::from(code)));
             expect(&directory, &[("run s.toml --seed=0", code, text)]);
         }

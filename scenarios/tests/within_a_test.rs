@@ -37,6 +37,6 @@ fn a_filter_of_the_harness_selects_all_scenarios() {
     for threads in ["--test-threads=1", "--test-threads=2"] {
         let (has_passed, text) = run(threads);
         assert!(!has_passed, "{text}");
-        assert_contains(&text, &["too-slow.toml", "violated"]);
+        assert_contains(&text, &["too-slow.toml", "missed a bound"]);
     }
 }

@@ -28,9 +28,6 @@ pub(crate) struct Figure {
     /// Whether the violation is known to be about this data.
     #[serde(skip)]
     pub(crate) is_disputed: bool,
-    /// Whether all nodes that have had this data hold the same in the last frame.
-    #[serde(skip)]
-    pub(crate) is_unanimous: bool,
     /// Whether a copy of each node was restarted to find its unsynced cells.
     pub(crate) is_inspected: bool,
     /// One for each node.
@@ -205,10 +202,6 @@ pub(super) fn figure(failure: &Failure<'_>) -> Option<Figure> {
     };
     Some(Figure {
         is_disputed: failure.dispute.as_ref().is_some_and(|dispute| !dispute.is_guess),
-        is_unanimous: tracks
-            .iter()
-            .filter(|it| it.is_subject && !matches!(it.column, Column::Ring(_)))
-            .all(|track| track.is_unanimous(failure, &nodes, end)),
         is_inspected: frames.iter().all(|it| {
             nodes.iter().all(|lane| failure.recording.code.disk(Place(it.event), failure.name(*lane)).is_some())
         }),

@@ -62,7 +62,9 @@ pub(super) fn choose(failure: &Failure<'_>, dispute: &Dispute<'_>, chosen: &mut 
     let chain = central.first().into_iter().flat_map(|last| senders::chain(failure, *last).take(ROUND_TRIP));
     let chain: Vec<Step> = chain.map(sent).collect();
     for (place, reason) in [&essential, first_faults, &others, last_faults, &chain, &copies].concat() {
-        if numbered(chosen).count() < MAX_STEPS || numbered(chosen).any(|known| known == place) {
+        // A fault on which the violation depends never competes for room.
+        let has_room = reason == Reason::Fault || numbered(chosen).count() < MAX_STEPS;
+        if has_room || numbered(chosen).any(|known| known == place) {
             add(chosen, place, reason);
         }
     }

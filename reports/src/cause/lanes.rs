@@ -115,3 +115,12 @@ pub(super) fn is_current(failure: &Failure<'_>, lane: LaneAt, place: Place) -> b
     let own = ["applied", "commit"].into_iter().find_map(|field| counter(failure, lane, field, place));
     successor(failure, lane, place).is_none() && own > Some(0) && own >= highest
 }
+
+/// Says that a node acts as leader although another leads a later epoch, if it does.
+pub(super) fn deposition(failure: &Failure<'_>, lane: LaneAt, place: Place) -> Option<String> {
+    let epoch = |lane: LaneAt| failure.state(lane, "epoch", place)?.parse::<u64>().ok();
+    let other = successor(failure, lane, place)?;
+    let (old, new, word) = (epoch(lane)?, epoch(other)?, failure.recording.epoch_name());
+    let (node, other) = (failure.name(lane), failure.name(other));
+    Some(format!("{node} still acts as leader of {word} {old}, but {other} leads {word} {new}"))
+}

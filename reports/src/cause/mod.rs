@@ -15,10 +15,12 @@
 //!   and carry the most [`information`]; [`logs`] ranks the output of programs.
 //! - [`requests`] adds the suspect requests of programs.
 //! - [`senders`] adds the events that sent the offending messages.
-//! - [`rows`] and [`steps`] describe the events; [`contents`] shortens messages and records.
+//! - [`rows`] and [`steps`] describe the events, and [`brief`] does so for a table.
+//! - [`contents`] shortens messages and records.
 //! - [`summary`], [`faults`] and [`lanes`] name the anomaly, the faults and the nodes.
 
 mod acknowledgement;
+mod brief;
 pub(crate) mod code;
 mod column;
 mod completion;
@@ -62,6 +64,7 @@ use crate::recording::{Band, Down, Event, LaneAt, Operation, Origin, Place, Reco
 use crate::traffic::Traffic;
 use crate::traffic::suspects::{self, Suspect};
 use acknowledgement::EarlyAcknowledgement;
+pub(crate) use brief::{Lead, Step};
 use decisive::Reason;
 use dispute::Dispute;
 use figure::Figure;
@@ -105,8 +108,8 @@ pub(crate) struct Row {
     pub(crate) effects: Vec<String>,
     /// The number and the explanation of a decisive event.
     pub(crate) step: Option<(usize, String)>,
-    /// The part of that explanation which a short form may omit.
-    pub(crate) aside: String,
+    /// Its row in the table of steps, if it has one.
+    pub(crate) brief: Option<Step>,
     /// The paths of its changed fields to which an earlier step has added.
     pub(crate) shared_fields: Vec<String>,
     pub(crate) weight: Weight,
@@ -333,7 +336,7 @@ pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
     let steps = steps::Steps::new(&failure, &slice);
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
     for row in &mut rows {
-        (row.step, row.aside) = (steps.of(row), steps.aside(row));
+        (row.step, row.brief) = (steps.of(row), brief::step(&failure, &slice, row));
         row.shared_fields = completion::shared_fields(&failure, &slice, row.event);
         row.weight =
             slice[&row.event].iter().map(|reason| reason.weight(&failure, row.event)).max().unwrap_or(Weight::Context);
@@ -351,7 +354,7 @@ pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
     for row in &mut rows {
         row.lifelines = lanes.iter().map(|lane| lanes::lifeline(&failure, *lane, row.event)).collect();
     }
-    let summary = summary::summarize(&failure, &rows, steps.accusation());
+    let summary = summary::summarize(&failure, &rows);
     Some(Explanation { summary, figure: failure.figure, lanes, rows })
 }
 

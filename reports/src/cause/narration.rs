@@ -1,7 +1,7 @@
 //! Sentences about the changes of the disputed data.
 
 use super::Failure;
-use super::column::{Column, Content, Held, Stage};
+use super::column::{Column, Content, Held, Stage, Transition};
 use super::contents::cut;
 use super::dispute::{ChangeKind, DataChange};
 use super::durability::{Loss, is_unwritten};
@@ -99,16 +99,21 @@ pub(super) fn is_volatile(failure: &Failure<'_>, change: &DataChange<'_>) -> boo
     matches!(change.transition.after, Held::Value(_, Stage::Stored)) && is_unwritten(failure, &change.transition)
 }
 
-/// Describes the changes of one event.
-pub(super) fn event(failure: &Failure<'_>, changes: &[&DataChange<'_>]) -> Option<String> {
-    let first = changes.first()?;
-    let mut predicates = vec![predicate(failure, first)];
-    for change in &changes[1..] {
+/// Describes each change of one event, without its node.
+pub(super) fn predicates(failure: &Failure<'_>, changes: &[&DataChange<'_>]) -> Vec<String> {
+    let describe = |(index, change): (usize, &&DataChange<'_>)| {
+        let first = changes[0];
         let is_same = change.kind == ChangeKind::Commit
             && (change.transition.column, change.content) == (first.transition.column, first.content);
-        predicates.push(if is_same { "commits it".to_owned() } else { predicate(failure, change) });
-    }
-    Some(format!("{} {}", actor(failure, first.transition.lane, first.transition.event), predicates.join(" and ")))
+        if index > 0 && is_same { "commits it".to_owned() } else { predicate(failure, change) }
+    };
+    changes.iter().enumerate().map(describe).collect()
+}
+
+/// Describes the changes of one event.
+pub(super) fn event(failure: &Failure<'_>, changes: &[&DataChange<'_>]) -> Option<String> {
+    let Transition { lane, event, .. } = changes.first()?.transition;
+    Some(format!("{} {}", actor(failure, lane, event), predicates(failure, changes).join(" and ")))
 }
 
 /// Names the last progress before a stall.

@@ -55,7 +55,7 @@ pub(super) fn row(failure: &Failure<'_>, place: Place) -> Row {
         text: String::new(),
         effects: describe_effects(failure, place, &line),
         step: None,
-        aside: String::new(),
+        brief: None,
         shared_fields: Vec::new(),
         weight: super::Weight::Context,
         lifelines: Vec::new(),

@@ -29,16 +29,15 @@ impl<'a> Steps<'a> {
         self.slice.range(..=place).filter(|(_, reasons)| !reasons.is_empty()).count()
     }
 
-    /// The step that acknowledges a lost write, and the sentence that says so.
-    pub(super) fn accusation(&self) -> Option<(usize, String)> {
+    /// Says that a step acknowledges a write which is then lost.
+    fn accusation(&self) -> Option<String> {
         let (failure, early) = (self.failure, self.failure.acknowledgement.as_ref()?);
         let (node, record) = (failure.name(failure.lane(early.event)), record(&early.record, BRIEF / 4));
-        let sentence = format!(
+        Some(format!(
             "{node} sends {} before it has synced {record}. The crash in step {} destroys this write.",
             early.response,
             self.number(early.crash)
-        );
-        Some((self.number(early.event), sentence))
+        ))
     }
 
     /// The number and the explanation of a row, if it is decisive.
@@ -104,7 +103,7 @@ impl<'a> Steps<'a> {
             Reason::Fault => self.fault(row),
             Reason::Sent(message) => self.sent(row.event, message),
             Reason::LostWrite(crash) => self.lost_write(row.event, crash),
-            Reason::EarlyAcknowledgement => self.accusation()?.1,
+            Reason::EarlyAcknowledgement => self.accusation()?,
             Reason::Sets(step) => format!("Step {} changes the same field", self.number(step)),
             Reason::Restart => {
                 let before_sends = row.effects.iter().take_while(|effect| !effect.starts_with("sends "));
@@ -223,7 +222,7 @@ impl<'a> Steps<'a> {
     }
 
     /// Returns the part of a step that explains a type of fault.
-    pub(super) fn aside(&self, row: &Row) -> String {
+    fn aside(&self, row: &Row) -> String {
         let band = self.failure.recording.faults.iter().find(|band| band.event == row.event);
         band.and_then(|band| Some(format!(" ({}: {})", band.kind, faults::meaning(&band.kind)?))).unwrap_or_default()
     }
@@ -298,11 +297,9 @@ impl<'a> Steps<'a> {
     fn standing(&self, lane: LaneAt, place: Place) -> String {
         let failure = self.failure;
         let epoch = |lane: LaneAt| failure.state(lane, "epoch", place)?.parse::<u64>().ok();
-        let newer = lanes::successor(failure, lane, place);
         let node = failure.name(lane);
-        if let Some(((old, new), other)) = newer.and_then(|other| Some((epoch(lane).zip(epoch(other))?, other))) {
-            let (word, other) = (failure.recording.epoch_name(), failure.name(other));
-            return format!(". {node} still acts as leader of {word} {old}, but {other} leads {word} {new}");
+        if let Some(sentence) = lanes::deposition(failure, lane, place) {
+            return format!(". {sentence}");
         }
         let Some(role) = failure.state(lane, "role", place).filter(|role| *role != "peer") else {
             return String::new();

@@ -1,7 +1,7 @@
 //! The summary of a violation: the anomaly's name, the values, the faults and the notation.
 
 use super::decisive::{before_violation, reads};
-use super::{Failure, Request, Row, faults, requests, rounded};
+use super::{Failure, Lead, Request, Row, brief, faults, requests, rounded};
 use crate::recording::{Band, Fate, Operation, Part};
 
 pub(crate) struct Summary {
@@ -11,8 +11,8 @@ pub(crate) struct Summary {
     pub(crate) expected: Option<String>,
     /// The result that it returned.
     pub(crate) actual: Option<String>,
-    /// The sentence about the step that is wrong by itself, with the number of that step.
-    pub(crate) cause: Option<(usize, String)>,
+    /// The step to look at first.
+    pub(crate) lead: Option<Lead>,
     /// The faults that are still active when a check of liveness fails, each with its time.
     pub(crate) remaining_faults: Vec<String>,
     /// For a lack of progress, the events that the counts of its steps include.
@@ -57,7 +57,7 @@ const ISOLATION: [(&str, &str); 7] = [
     ("G2-item", "Write skew"),
 ];
 
-pub(super) fn summarize(failure: &Failure<'_>, rows: &[Row], cause: Option<(usize, String)>) -> Summary {
+pub(super) fn summarize(failure: &Failure<'_>, rows: &[Row]) -> Summary {
     let culprit = failure.operations.iter().copied().find(|operation| operation.part == Some(Part::Culprit));
     let before = || before_violation(failure);
     let label = |band: &Band| faults::label(&band.kind, &band.what);
@@ -67,7 +67,7 @@ pub(super) fn summarize(failure: &Failure<'_>, rows: &[Row], cause: Option<(usiz
     let first = remaining.iter().map(|band| format!("{} at {}, still active", label(band), rounded(band.from)));
     let faults = Vec::from_iter(first.chain(ended.map(|band| format!("{} at {}", label(band), rounded(band.from)))));
     Summary {
-        cause,
+        lead: brief::lead(failure, rows),
         scope: failure.stall.as_ref().map(|stall| stall.scope(failure)),
         remaining_faults: remaining.iter().map(|it| format!("{} since {}", label(it), rounded(it.from))).collect(),
         anomaly: anomaly(failure, culprit, &failure.recording.expected),

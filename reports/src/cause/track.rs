@@ -29,17 +29,6 @@ impl<'a> Track<'a> {
             && failure.dispute.iter().flat_map(|dispute| &dispute.changes).all(|it| it.content.epoch != content.epoch)
     }
 
-    /// A node that has never had a value merely lags.
-    pub(super) fn is_unanimous(&self, failure: &Failure<'_>, nodes: &[LaneAt], end: Place) -> bool {
-        let counts = |lane: &&LaneAt| match self.held(**lane, end) {
-            Held::Value(content, _) => !self.is_unrelated(failure, content),
-            Held::Snapshot => false,
-            Held::Nothing => self.has_dropped(**lane, end),
-        };
-        let mut values = nodes.iter().filter(counts).map(|lane| self.held(*lane, end).content());
-        values.next().is_none_or(|first| first.is_some() && values.all(|other| other == first))
-    }
-
     pub(super) fn until(&self, lane: LaneAt, event: Place) -> impl Iterator<Item = &Transition<'a>> {
         self.transitions.iter().rev().filter(move |it| it.lane == lane && it.event <= event)
     }

@@ -68,7 +68,7 @@ fn finds(hunted: &Hunted, triage: Option<&Triage>) -> Option<Section> {
         let first = first
             .map_or("an existing case".to_owned(), |first| format!("run {} of {}", grouped(first.run), first.scenario));
         vec![
-            Cell::code(&finding.signature).tinted(crate::text::hunt::finding_title(finding).0),
+            Cell::code(&finding.signature).tinted(crate::text::hunt::mark_of(finding).tint()),
             Cell::new(&finding.protocol),
             Cell::number(finding.runs),
             Cell::new(first),

@@ -4,7 +4,7 @@ use super::format::{Axis, Cell, Head, Part, Plot, Section, Series, Table, Unit};
 use crate::results::curves::Curve;
 use crate::results::histogram::Histogram;
 use crate::results::service::{MILLION, ServiceFigures, ratio};
-use crate::text::brief::FEW;
+use crate::text::cells::FEW;
 use crate::text::chart::charts;
 use crate::text::limits;
 use crate::text::service::{ABSENT, SPREAD, ServiceTable};

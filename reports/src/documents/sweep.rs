@@ -14,8 +14,10 @@ use crate::results::curves::curves;
 use crate::results::summary::{Found, Side, Summary, Tested, totals};
 use crate::results::triage::Triage;
 use crate::text::failure::{self, Meaning};
+use crate::text::mark::Mark;
 use crate::text::service::ServiceTable;
-use crate::text::summary::{result, sentence};
+use crate::text::summary::result;
+use crate::text::verdict;
 use crate::text::{Style, Tint, counted, grouped, long_span};
 
 /// Number of seeds at which a bar is full. The scale is logarithmic.
@@ -39,7 +41,9 @@ impl Summary {
         let mut facts = facts(&all, pace);
         facts.splice(0..0, triage.and_then(Triage::counts).map(|counts| ("failures".to_owned(), counts)));
         let comment = triage.map(Triage::index).unwrap_or_default();
-        Document { title: "Run".to_owned(), verdict: sentence(self), facts, sections, comment }
+        let mark = Mark::from(self.exit());
+        let verdict = (mark.tint(), format!("{}: {}", mark.word(), verdict::of_sweep(self)));
+        Document { title: "Run".to_owned(), verdict, facts, sections, comment }
     }
 }
 

@@ -13,8 +13,8 @@ use crate::results::summary::{Found, Tested};
 /// Adds a timeline after the details of each violation.
 pub(super) fn with_timelines(parts: Vec<Part>, all: &[&Tested]) -> Vec<Part> {
     let violation_in = |text: &str| {
-        let command = text.lines().find_map(|line| line.strip_prefix("reproduce: "))?;
-        all.iter().flat_map(|tested| &tested.violations).find(|found| found.example.reproduce == command)
+        let is_named = |found: &&Found| text.trim_end().ends_with(&format!(": {}", found.example.reproduce));
+        all.iter().flat_map(|tested| &tested.violations).find(is_named)
     };
     let with_timeline = |part: Part| {
         let found = if let Part::Details(details) = &part { violation_in(&details.text) } else { None };
@@ -100,6 +100,7 @@ mod tests {
             faults,
             reproduce: String::new(),
             page: None,
+            synopsis: None,
         };
         Found { signature: "linearizability/get".to_owned(), side: Side::Own, seeds: 1, example }
     }

@@ -16,7 +16,8 @@ use shaketable_sim::result::table::{ResultCounts, RunResult};
 use super::service::Configuration;
 pub use super::stage::Stage;
 use super::statistics::Statistics;
-use super::summary::{Side, Tested};
+use super::summary::is_bound;
+use super::summary::{Outcome, Side, Tested};
 use crate::text::counted;
 
 /// A property that applies to a scenario.
@@ -243,15 +244,17 @@ impl Checklist {
         self.checks.get(&tested.name).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the properties that a scenario has left unchecked, unless it has or expects a
-    /// violation, or a gap in its evidence names them.
+    /// Returns the properties that a scenario has left unchecked, unless a gap in its evidence
+    /// names them. A violation ends its run, so only the bounds are news beside an expected one.
     pub(crate) fn gaps(&self, tested: &Tested) -> Vec<String> {
-        if tested.sought.is_some() || !tested.violations.is_empty() || tested.seeds.ran == 0 {
+        let is_caught = tested.outcome == Outcome::Caught;
+        if (!is_caught && (tested.sought.is_some() || !tested.violations.is_empty())) || tested.seeds.ran == 0 {
             return Vec::new();
         }
         let runs = tested.into();
-        let is_named = |check: &&Check| check.reason_kind(&runs).is_some_and(|kind| kind.name().is_some());
-        not_checked(&Vec::from_iter(self.of(tested).iter().filter(|check| !is_named(check)).cloned()), &runs)
+        let is_named = |check: &Check| check.reason_kind(&runs).is_some_and(|kind| kind.name().is_some());
+        let is_news = |check: &&Check| !is_named(check) && (!is_caught || is_bound(&check.name));
+        not_checked(&Vec::from_iter(self.of(tested).iter().filter(is_news).cloned()), &runs)
     }
 
     /// Returns the field `checks` of a scenario.

@@ -4,12 +4,11 @@ use std::ops::Range;
 
 use serde_json::{Value, json};
 use shaketable_sim::base::sort::CompactSort;
-use shaketable_sim::plan::bound::{BOUNDS, SHARE};
 
 use super::checks::Checklist;
 use super::quantity::Quantity;
 use super::service::Configuration;
-use super::summary::{Outcome, Tested};
+use super::summary::{Outcome, Tested, is_bound};
 
 /// The rows of one scenario that differ only in a number.
 pub(crate) struct Curve<'a> {
@@ -68,10 +67,6 @@ fn over<'a>(key: &'a str, rows: &[(&'a Tested, &'a Configuration)]) -> Option<Ve
     Some(curves)
 }
 
-pub(crate) fn is_bound(signature: &str) -> bool {
-    signature == SHARE || BOUNDS.iter().any(|(_, bound)| *bound == signature)
-}
-
 impl Point<'_> {
     pub(crate) fn answer(&self) -> Answer {
         let Tested { outcome, violations, .. } = self.tested;
@@ -103,15 +98,18 @@ impl<'a> Curve<'a> {
         self.points.iter().map(Point::answer).collect()
     }
 
-    /// Returns the rows that have only missed bounds, as a row before them has. They are no news.
-    pub(crate) fn repeated_misses(&self) -> impl Iterator<Item = &'a Tested> {
+    /// Returns the row next to the limit that has missed a bound.
+    pub(crate) fn nearest_miss(&self) -> Option<&'a Tested> {
         let answers = self.answers();
         let met = reliable(&answers).unwrap_or_default();
-        let is_missed = |index: &usize| answers[*index] == Answer::Missed;
-        let nearest = [(0..met.start).rfind(is_missed), (met.end..answers.len()).find(is_missed)];
-        let others = self.points.iter().enumerate().filter(move |(index, _)| !nearest.contains(&Some(*index)));
-        let missed = others.filter(|(_, point)| point.answer() == Answer::Missed).map(|(_, point)| point.tested);
-        missed.filter(|tested| tested.violations.iter().all(|found| is_bound(&found.signature)))
+        let is_missed = |index: &usize| self.points[*index].tested.misses_only_bounds();
+        let index = (met.end..answers.len()).find(is_missed).or_else(|| (0..met.start).rfind(is_missed))?;
+        Some(self.points[index].tested)
+    }
+
+    /// Returns whether the limit says all about a row, because that has only missed a bound.
+    pub(crate) fn explains(&self, tested: &Tested) -> bool {
+        tested.misses_only_bounds() && self.has_bounds() && self.points.iter().any(|it| std::ptr::eq(it.tested, tested))
     }
 
     pub(crate) fn json(&self) -> Value {

@@ -8,6 +8,7 @@ use super::replay::{Expects, Replayed};
 use super::summary::Outcome;
 use crate::Exit;
 use crate::program::command;
+use crate::text::synopsis::Synopsis;
 
 /// The result of replaying saved cases.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,6 +28,10 @@ pub struct Case {
     pub replayed: Replayed,
     /// The case's file, quoted for a shell.
     pub path: String,
+    /// The page of an unexpected violation, if one was written.
+    pub page: Option<String>,
+    /// The short description of a protocol's run, if it was traced for that page.
+    pub synopsis: Option<Synopsis>,
 }
 
 /// Description of a saved case, without a replay.
@@ -51,6 +56,11 @@ pub struct Kept {
 }
 
 impl Case {
+    /// Creates a case that has no page yet.
+    pub fn new(replayed: Replayed, path: String) -> Case {
+        Case { replayed, path, page: None, synopsis: None }
+    }
+
     /// Exit status of the program if this is the only case. A case that expects a violation fails
     /// when it passes: either a planted bug is no longer caught, or a real bug is fixed, and
     /// someone should record that.

@@ -4,12 +4,14 @@ use serde::{Deserialize, Serialize};
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::Abort;
 use shaketable_sim::facts::view::Subject;
+use shaketable_sim::plan::bound::{BOUNDS, SHARE};
 use shaketable_sim::result::Coverage;
 pub use shaketable_verdicts::result::Outcome;
 use shaketable_verdicts::result::combine;
 
 use super::nondeterminism::Split;
 use crate::Exit;
+use crate::text::synopsis::Synopsis;
 
 /// The result of a sweep.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -154,6 +156,8 @@ pub struct Example {
     pub reproduce: String,
     /// Page that shows the run, if one was written.
     pub page: Option<String>,
+    /// The short description of a protocol's run, if it was traced for that page.
+    pub synopsis: Option<Synopsis>,
 }
 
 /// Runs without a usable result.
@@ -236,6 +240,11 @@ impl Tested {
     pub fn is_told(&self, alone: bool) -> bool {
         alone || !self.outcome.is_good()
     }
+
+    /// Whether it has missed a bound on its figures, and has passed all other checks.
+    pub(crate) fn misses_only_bounds(&self) -> bool {
+        self.outcome == Outcome::Violated && self.violations.iter().all(|found| is_bound(&found.signature))
+    }
 }
 
 impl Summary {
@@ -244,6 +253,11 @@ impl Summary {
     pub fn exit(&self) -> Exit {
         combine(self.scenarios.iter().map(|scenario| scenario.outcome), self.interrupted).exit()
     }
+}
+
+/// Whether a violation with this signature is a missed bound on a figure.
+pub(crate) fn is_bound(signature: &str) -> bool {
+    signature == SHARE || BOUNDS.iter().any(|(_, bound)| *bound == signature)
 }
 
 /// Simulated time and coverage of all scenarios together.

@@ -5,32 +5,22 @@ use shaketable_sim::base::sorted::Map;
 
 use crate::program::without_settings;
 use crate::results::checks::Checklist;
-use crate::results::summary::{Outcome, Summary, Tested, totals};
-use crate::text::summary::{heads, lines, numbers, plain, sentence, sum};
+use crate::results::summary::{Outcome, Tested, totals};
+use crate::text::cells::labelled;
+use crate::text::screen::Screen;
+use crate::text::summary::{heads, lines, numbers, plain, sum};
 use crate::text::{Cell, Style, Tint, counted, grouped, table};
 
-/// Maximum number of scenarios that get a line each.
-pub const FEW: usize = 12;
-
 impl Checklist {
-    /// Returns the table with a line for each folder, and the result.
-    pub(super) fn by_folder(&self, summary: &Summary, style: Style) -> (Vec<String>, String) {
-        let (tint, mut sentence) = sentence(summary);
-        if summary.interrupted {
-            let through = summary.scenarios.iter().filter(|scenario| scenario.outcome != Outcome::Unfinished).count();
-            let all = counted(summary.scenarios.len() as u64, "scenario");
-            sentence = format!("interrupted: {} of {all} finished", grouped(through as u64));
-        }
-        let more = match summary.scenarios.iter().filter(|tested| !self.gaps(tested).is_empty()).count() as u64 {
-            0 => "`--details` prints one line per scenario".to_owned(),
-            gaps => {
-                format!("`--details` prints one line per scenario, and the properties not tested in {}", grouped(gaps))
-            }
-        };
-        let (sentence, more) = (style.paint(tint, &sentence), style.paint(Tint::Faint, &more));
-        let excused = summary.scenarios.iter().any(|tested| tested.exceeded.is_some());
-        let result = if excused { format!("{more}\n{sentence}\n") } else { format!("{sentence}\n{more}\n") };
-        (vec![overview(&summary.scenarios, style), super::evidence::of_sweep(&summary.scenarios, style)], result)
+    /// Adds the table with a line for each folder, and what the scenarios have not tested.
+    pub(super) fn add_folders(&self, screen: &mut Screen, scenarios: &[Tested]) {
+        let style = screen.style();
+        screen.data(overview(scenarios, style));
+        let with_gaps = scenarios.iter().filter(|tested| !self.gaps(tested).is_empty()).count() as u64;
+        let text = format!("some properties in {}; `--details` lists them", counted(with_gaps, "scenario"));
+        let unchecked =
+            if with_gaps > 0 { labelled(Tint::Doubtful, "not tested", &text, style) } else { String::new() };
+        screen.data(super::evidence::of_sweep(scenarios, false, style) + &unchecked);
     }
 }
 

@@ -74,7 +74,7 @@ pub fn causal_slice(recording: &Recording, columns: usize, style: Style) -> Stri
 
 /// Draws rows on some lanes, each with its index among those of the explanation. `lines` returns
 /// the text of a row, given the columns that are left for it.
-pub(super) fn draw(
+fn draw(
     recording: &Recording,
     shown: &[(usize, LaneAt)],
     rows: &[&Row],

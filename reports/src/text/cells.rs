@@ -10,8 +10,11 @@ use crate::results::seed_counts::SeedOutcome;
 use crate::results::summary::{Outcome, Sought, Tested};
 
 /// The width of the text, and of its labels with their padding.
-const WIDTH: usize = 110;
+const WIDTH: usize = 100;
 const INDENT: usize = 13;
+
+/// Maximum number of scenarios that get a line each.
+pub const FEW: usize = 12;
 
 /// The most columns of a signature in a table.
 const MAX_SIGNATURE: usize = 32;
@@ -41,7 +44,7 @@ pub(crate) fn result_lines(scenario: &Tested, is_compared: bool) -> Vec<Cell> {
         Outcome::Nondeterministic => Some(SeedOutcome::Nondeterministic),
         _ => None,
     };
-    let (mut first, mut rest, all) = (word(scenario), Vec::new(), scenario.seeds.ran);
+    let (mut first, mut rest, all) = (result_word(scenario), Vec::new(), scenario.seeds.ran);
     let doubtful = |text| Cell { text, tint: Tint::Doubtful };
     let broke = |(signature, seeds): (String, u64), of: u64| {
         let name = cut(&visible(signature.strip_prefix("invariant/").unwrap_or(&signature)), MAX_SIGNATURE);
@@ -57,7 +60,7 @@ pub(crate) fn result_lines(scenario: &Tested, is_compared: bool) -> Vec<Cell> {
         }
         if outcome == SeedOutcome::AssumptionExceeded {
             rest.extend(scenario.excused_violations().into_iter().map(|one| broke(one, seeds)));
-        } else if outcome == SeedOutcome::Violated && is_compared {
+        } else if outcome == SeedOutcome::Violated && is_compared && !scenario.misses_only_bounds() {
             rest.extend(scenario.violations.iter().map(|found| broke((found.signature.clone(), found.seeds), seeds)));
         }
     }
@@ -86,13 +89,14 @@ pub(super) fn total_width(rows: &[Vec<Cell>]) -> usize {
     (0..rows[0].len()).map(widest).sum::<usize>() - 3
 }
 
-fn word(scenario: &Tested) -> Cell {
+pub(super) fn result_word(scenario: &Tested) -> Cell {
     let text = match (scenario.outcome, &scenario.sought) {
         (Outcome::Passed, _) => "pass".to_owned(),
         (Outcome::Caught, Some(Sought { caught: Some(seed), .. })) => format!("caught at seed {seed}"),
         (Outcome::NothingTested, _) if scenario.unmet.iter().any(|goal| is_missed(&scenario.coverage, &goal.name)) => {
             "properties missed".to_owned()
         }
+        (Outcome::Violated, _) if scenario.misses_only_bounds() => "missed a bound".to_owned(),
         (Outcome::Missed, _) => "not caught".to_owned(),
         (Outcome::ReferenceViolated, _) => "reference failed".to_owned(),
         (other, _) => other.name().replace('-', " "),

@@ -14,13 +14,13 @@ const PANEL: usize = 36;
 const ROWS: usize = 11;
 
 /// The marks of the curves. More could not be told apart.
-const MARKS: [char; 6] = ['●', '○', '■', '□', '▲', '△'];
+pub(super) const MARKS: [char; 6] = ['●', '○', '■', '□', '▲', '△'];
 
 /// The columns of the default table that are plotted first, after those with a bound.
 const PRIORITY: [&str; 6] = ["ops/s", "p99", "failover", "outage", "p50", "succeeded"];
 
 /// Plots up to six selected columns, or three of the default table that change.
-pub(super) fn plots(mut charts: Vec<Chart>, is_selected: bool, style: Style) -> String {
+pub(super) fn plots(mut charts: Vec<Chart>, is_selected: bool, has_legend: bool, style: Style) -> String {
     charts.retain(|chart| chart.lines.len() <= MARKS.len());
     if !is_selected {
         let rank = |chart: &Chart| PRIORITY.iter().position(|head| *head == chart.head);
@@ -32,7 +32,7 @@ pub(super) fn plots(mut charts: Vec<Chart>, is_selected: bool, style: Style) -> 
     let mut text = String::new();
     for row in charts.chunks((line_width(WIDTH) / PANEL).max(1)) {
         let panels = Vec::from_iter(row.iter().map(panel));
-        for line in 0..panels[0].len() {
+        for line in (0..panels[0].len()).filter(|line| panels.iter().any(|panel| !panel[*line].is_empty())) {
             text += String::from_iter(panels.iter().map(|panel| padded(&panel[line], PANEL))).trim_end();
             text += "\n";
         }
@@ -44,7 +44,7 @@ pub(super) fn plots(mut charts: Vec<Chart>, is_selected: bool, style: Style) -> 
     legend.extend(marks.any(|mark| mark.spread.is_some()).then(|| "│ the middle 80% of the seeds".to_owned()));
     legend.extend(charts.iter().any(|chart| chart.limit.is_some()).then(|| "┄ the bound".to_owned()));
     legend.extend((first.lines.len() > 1).then(|| "+ several marks".to_owned()));
-    if legend.is_empty() {
+    if legend.is_empty() || !has_legend {
         text.pop();
         return text;
     }

@@ -7,44 +7,13 @@ use crate::recording::Recording;
 
 /// Returns the changed fields of a step and the lines of its effects, each in at most `most` lines.
 pub(super) fn code_lines(recording: &Recording, row: &Row, (room, most): (usize, usize), style: Style) -> Vec<String> {
-    let fields = packed("Δ", &fields(recording, row, true), room, most, &|_, field| field.to_owned());
-    let sources = packed("@", &sources(recording, row, most > 1), room, most, &relative);
+    let fields = packed("Δ", &fields(recording, row), room, most, &|_, field| field.to_owned());
+    let sources = packed("@", &sources(recording, row), room, most, &relative);
     fields.iter().chain(&sources).map(|line| style.paint(Tint::Faint, line)).collect()
 }
 
-/// Adds the first source and the fields of a step to its lines. Each begins a line only if its
-/// first item does not fit into the previous one. Unless it `needs_fields`, these begin none.
-pub(super) fn append_code(
-    recording: &Recording,
-    row: &Row,
-    (lines, room): (&mut Vec<String>, usize),
-    needs_fields: bool,
-    style: Style,
-) {
-    let (mut sources, fields) = (sources(recording, row, false), fields(recording, row, false));
-    sources.truncate(if fields.is_empty() { usize::MAX } else { 1 });
-    // Nothing else says what a step without effects has done.
-    let needs_fields = needs_fields || sources.is_empty();
-    let mut used = lines.last().map_or(room, |line| width(line));
-    for (mark, items, is_needed) in [("@", sources, true), ("Δ", fields, needs_fields)] {
-        let Some(first) = items.first() else { continue };
-        if used + extent(first) + " @  …".chars().count() > room {
-            if !is_needed {
-                return;
-            }
-            lines.push(String::new());
-            used = 0;
-        }
-        let gap = if used == 0 { "" } else { " " };
-        let follow: &dyn Fn(&str, &str) -> String = if mark == "@" { &relative } else { &|_, field| field.to_owned() };
-        let text = packed(mark, &items, room - used - gap.len(), 1, follow).concat();
-        used += gap.len() + extent(&text);
-        lines.last_mut().into_iter().for_each(|line| *line += &format!("{gap}{}", style.paint(Tint::Faint, &text)));
-    }
-}
-
 /// Returns the changed fields that the text of a step does not mention.
-fn fields(recording: &Recording, row: &Row, has_times: bool) -> Vec<String> {
+fn fields(recording: &Recording, row: &Row) -> Vec<String> {
     let why = row.step.as_ref().map_or("", |(_, why)| why);
     let is_told = |field: &String| {
         let plain = field.to_lowercase().replace("some(", "").replace(['(', '…', ')'], "");
@@ -53,18 +22,12 @@ fn fields(recording: &Recording, row: &Row, has_times: bool) -> Vec<String> {
             || why.contains(plain.trim_start_matches("role."))
             || role.is_some_and(|role| why.contains(&format!("becomes {role}")))
     };
-    code::fields(recording, row, has_times).into_iter().filter(|field| !is_told(field)).collect()
+    code::fields(recording, row, true).into_iter().filter(|field| !is_told(field)).collect()
 }
 
-/// Returns the line and the name of each effect. Syncs and timers count only if `has_all`, or if
-/// there is nothing else.
-fn sources(recording: &Recording, row: &Row, has_all: bool) -> Vec<String> {
-    let mut sources = code::sources(recording, row.event);
-    let is_minor = |effect: &str| effect == "sync" || effect.contains(" timer ");
-    if !has_all && !sources.iter().all(|(_, effect)| is_minor(effect)) {
-        sources.retain(|(_, effect)| !is_minor(effect));
-    }
-    sources.iter().map(|(at, what)| format!("{at} {what}")).collect()
+/// Returns the line and the name of each effect.
+fn sources(recording: &Recording, row: &Row) -> Vec<String> {
+    code::sources(recording, row.event).iter().map(|(at, what)| format!("{at} {what}")).collect()
 }
 
 /// A line of the same file needs only its number, and a file of the same directory its name.

@@ -5,34 +5,54 @@ use shaketable_sim::result::Coverage;
 use super::cells::labelled;
 use crate::results::checks::Checklist;
 use crate::results::evidence::{Evidence, Gap};
-use crate::results::summary::Tested;
-use crate::text::brief::FEW;
+use crate::results::summary::{Outcome, Tested};
+use crate::text::cells::FEW;
 use crate::text::{Style, Tint, visible};
 
-/// Returns one line for the sum of all scenarios, and one for each gap. Of many scenarios, only the
-/// gaps that prevent a pass or leave a property unchecked are shown.
-pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
-    let line = |tint: Tint, label: &str, text: &str| labelled(tint, label, text, style);
+/// Returns the line on what the passing runs have tested, if there are any.
+pub(crate) fn tested<'a>(scenarios: impl Iterator<Item = &'a Coverage>, style: Style) -> String {
     let mut sum = Coverage::default();
-    scenarios.iter().for_each(|(_, coverage)| sum.add(coverage));
-    let mut text = Evidence(&sum).summary().map_or_else(String::new, |summary| line(Tint::Faint, "tested", &summary));
-    for (name, coverage) in scenarios {
-        let place = if scenarios.len() > 1 { format!("in {}: ", visible(name)) } else { String::new() };
-        for (tint, label, remark) in Evidence(coverage).remark_rows() {
-            text += &line(tint, label, &format!("{place}{remark}"));
-        }
-        let is_needed = |gap: &Gap| gap.effect.prevents_pass() || gap.needs_declaration();
-        for gap in Evidence(coverage).gaps().iter().filter(|gap| is_needed(gap) || scenarios.len() <= FEW) {
-            text += &line(Tint::Doubtful, "not tested", &format!("{place}{}", gap.text()));
-        }
-    }
-    text
+    scenarios.for_each(|coverage| sum.add(coverage));
+    Evidence(&sum).summary().map_or_default(|summary| labelled(Tint::Faint, "tested", &summary, style))
 }
 
-/// Returns the [`lines`] of a sweep.
-pub(crate) fn of_sweep(scenarios: &[Tested], style: Style) -> String {
-    let named: Vec<_> = scenarios.iter().map(|tested| (tested.name.as_str(), &tested.coverage)).collect();
-    lines(&named, style)
+/// Returns a line for each remark and each gap. Of many scenarios, only the gaps that prevent a
+/// pass or leave a property unchecked are shown.
+pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
+    let line = |(name, coverage): &(&str, &Coverage)| lines_of(name, coverage, scenarios.len(), &|_| true, style);
+    scenarios.iter().map(line).collect()
+}
+
+fn lines_of(
+    name: &str,
+    coverage: &Coverage,
+    scenarios: usize,
+    is_shown: &dyn Fn(&Gap) -> bool,
+    style: Style,
+) -> String {
+    let place = if scenarios > 1 { format!("in {}: ", visible(name)) } else { String::new() };
+    let line = |tint: Tint, label: &str, text: String| labelled(tint, label, &format!("{place}{text}"), style);
+    let is_needed =
+        |gap: &Gap| is_shown(gap) && (gap.effect.prevents_pass() || gap.needs_declaration() || scenarios <= FEW);
+    let gaps = Evidence(coverage).gaps().into_iter().filter(is_needed);
+    let remarks = Evidence(coverage).remark_rows().map(|(tint, label, remark)| line(tint, label, remark));
+    remarks.chain(gaps.map(|gap| line(Tint::Doubtful, "not tested", gap.text()))).collect()
+}
+
+/// Returns the [`lines`] of a sweep. The gaps of a scenario that has an unexpected violation are
+/// details, because they change neither its result nor the next step.
+pub(crate) fn of_sweep(scenarios: &[Tested], details: bool, style: Style) -> String {
+    let line = |tested: &Tested| {
+        let is_shown = |gap: &Gap| match tested.outcome {
+            _ if details => true,
+            Outcome::Violated => tested.misses_only_bounds(),
+            // Its block has these.
+            Outcome::NothingTested => !gap.effect.prevents_pass(),
+            _ => true,
+        };
+        lines_of(&tested.name, &tested.coverage, scenarios.len(), &is_shown, style)
+    };
+    scenarios.iter().map(line).collect()
 }
 
 /// Returns the longest outage of each scenario, or of many scenarios the longest of all.

@@ -34,7 +34,7 @@ impl Line {
 
 /// Returns the figure with only as many frames as fit side by side.
 pub(super) fn in_one_band(mut figure: Figure, columns: usize) -> Figure {
-    let count = |figure: &Figure| bands(figure, columns, true, Style::Plain).len();
+    let count = |figure: &Figure| bands(figure, columns, false, Style::Plain).len();
     while count(&figure) > 1 && figure.remove_a_frame() {}
     figure
 }

@@ -10,8 +10,12 @@ pub(crate) mod finding;
 use shaketable_sim::result::remark::TO_REVIEW;
 
 use super::cells::labelled;
+use super::evidence;
+use super::mark::Mark;
 use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
+use super::screen::Screen;
+use super::verdict::what_held;
 use crate::Exit;
 use crate::results::hunt::{Canary, First, HuntFinding, Hunted, HuntedScenario};
 use crate::results::hunt_progress::Unreached;
@@ -21,26 +25,48 @@ use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table, visible
 
 /// The result of a hunt for a terminal. Violations come last, unexpected ones after expected ones.
 pub fn hunted_text(hunted: &Hunted, style: Style) -> String {
-    let coverage = hunted.grounds.iter().map(|scenario| (scenario.name.as_str(), &scenario.coverage));
-    let mut parts = vec![grounds(hunted, style), super::properties::tables(coverage.clone(), style)];
-    parts.retain(|part| !part.is_empty());
-    parts.extend(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, style)).map(Block::text));
-    let (expected, unexpected): (Vec<_>, Vec<_>) = hunted.prey.iter().partition(|finding| finding.expected);
-    parts.extend(expected.into_iter().chain(unexpected).map(|finding| finding_block(finding, style).text()));
-    parts.extend(hunted.unreached.iter().filter_map(unreached));
-    let (tint, found) = sentence(hunted);
-    let (found, base, folder) = (style.paint(tint, &found), hunted.base, &hunted.folder);
-    let caveats = hunted.caveats();
-    let last = format!(
-        "{found} in {}, with strategy {} from seed {base}{caveats}; rerun the command to resume from {folder}\n",
-        runs(hunted),
-        hunted.strategy
-    );
-    let evidence = super::evidence::lines(&coverage.collect::<Vec<_>>(), style);
+    let coverage = Vec::from_iter(hunted.grounds.iter().map(|scenario| (scenario.name.as_str(), &scenario.coverage)));
+    let mut screen = Screen::new(style);
+    screen.data(grounds(hunted, style));
+    screen.data(super::properties::tables(coverage.iter().copied(), style));
+    hunted.unreached.iter().filter_map(unreached).for_each(|text| screen.data(text));
+    let tested = evidence::tested(coverage.iter().map(|(_, coverage)| *coverage), style);
     let suspects = hunted.lists.iter().flat_map(|list| &list.suspects);
     let suspects: String = suspects.map(|name| labelled(Tint::Doubtful, "suspected", &visible(name), style)).collect();
-    parts.push(evidence + &suspects + &canaries(hunted, style) + &last);
-    parts.join("\n")
+    let how = labelled(Tint::Faint, "hunt", &format!("{}, {}", runs(hunted), method(hunted)), style);
+    screen.data(tested + &evidence::lines(&coverage, style) + &suspects + &canaries(hunted, style) + &how);
+    screen.findings(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, style)));
+    let (expected, unexpected): (Vec<_>, Vec<_>) = hunted.prey.iter().partition(|finding| finding.expected);
+    screen.findings(expected.into_iter().chain(unexpected).map(|finding| finding_block(finding, style)));
+    screen.with_verdict(hunted.exit(), &verdict(hunted))
+}
+
+/// Returns the result of a hunt as the message of a JUnit report.
+pub fn hunt_conclusion(hunted: &Hunted) -> String {
+    format!("{} in {}{}, {}", sentence(hunted).1, runs(hunted), hunted.caveats(), method(hunted))
+}
+
+fn method(hunted: &Hunted) -> String {
+    let Hunted { strategy, base, folder, .. } = hunted;
+    format!("with strategy {strategy} from seed {base}; rerun the command to resume from {folder}")
+}
+
+/// Returns the last line of the report, without its mark.
+fn verdict(hunted: &Hunted) -> String {
+    let (runs, caveats, (_, found)) = (counted(hunted.runs(), "run"), hunted.caveats(), sentence(hunted));
+    // The mark already says this.
+    let found = found.trim_start_matches("interrupted: ").trim_start_matches("inconclusive: ");
+    let failing: u64 = hunted.prey.iter().filter(|finding| !finding.expected).map(|finding| finding.runs).sum();
+    match hunted.exit() {
+        Exit::Pass => {
+            let held = what_held(&Vec::from_iter(hunted.grounds.iter().map(|scenario| &scenario.coverage)));
+            format!("{found} in {runs}{caveats}: {held}")
+        }
+        _ if (1..=hunted.runs()).contains(&failing) => {
+            format!("{found} in {runs}, {} of them failing{caveats}", grouped(failing))
+        }
+        _ => format!("{found} in {runs}{caveats}"),
+    }
 }
 
 fn grounds(hunted: &Hunted, style: Style) -> String {
@@ -70,8 +96,7 @@ fn grounds(hunted: &Hunted, style: Style) -> String {
 /// Blocks for runs without a usable result, and for runs that differed when they were repeated.
 pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Block> {
     let notice = |title: &str, notice: &Notice| {
-        let mut block = Block::new(style);
-        block.title(Tint::Doubtful, title, &scenario.name);
+        let mut block = Block::finding(Mark::Note, &format!("{title}: {}", scenario.name), style);
         block.line("seeds", &format!("{}, the first is {}", grouped(notice.seeds), notice.first));
         block.lines("reason", &notice.why.lines().map(str::to_owned).collect::<Vec<_>>());
         notice.reproduce.iter().for_each(|command| block.reproduce(command));
@@ -88,8 +113,7 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
     });
     let inconclusive = scenario.inconclusive.as_ref().map(|why| notice("inconclusive", why));
     let wavering = scenario.wavering.as_ref().map(|wavering| {
-        let mut block = Block::new(style);
-        block.title(Tint::Bad, "nondeterministic", &scenario.name);
+        let mut block = Block::finding(Mark::Fail, &format!("nondeterministic: {}", scenario.name), style);
         block.line("seeds", &format!("{}, the first is {}", grouped(wavering.seeds), wavering.first));
         add_divergence(&mut block, &wavering.split);
         block.reproduce(&wavering.reproduce);
@@ -136,34 +160,28 @@ fn is_to_review(finding: &HuntFinding) -> bool {
     finding.expected && finding.signature == TO_REVIEW
 }
 
-pub(crate) fn finding_title(finding: &HuntFinding) -> (Tint, &'static str) {
+pub(crate) fn mark_of(finding: &HuntFinding) -> Mark {
     match finding.expected {
-        _ if is_to_review(finding) => (Tint::Doubtful, "to review"),
-        true => (Tint::Good, "found, as expected"),
-        false => (Tint::Bad, "found"),
+        _ if finding.known.is_some() => Mark::Known,
+        _ if is_to_review(finding) => Mark::Review,
+        true => Mark::Caught,
+        false => Mark::Fail,
     }
 }
 
-/// The title of a violation, and its cause.
+/// The sentence of a violation, its check and its cause.
 fn finding_heading(finding: &HuntFinding, style: Style) -> Block {
-    let mut block = Block::new(style);
-    let (tint, title) = if finding.known.is_some() { (Tint::Doubtful, "known") } else { finding_title(finding) };
+    let mut lines = finding.summary.iter().flat_map(|summary| summary.lines());
     let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
-    block.title(tint, title, &format!("{}{of}", finding.signature));
+    let check = format!("{}{of}", finding.signature);
+    let sentence = lines.next().map_or_else(|| format!("violation of {check}"), str::to_owned);
+    let mut block = Block::finding(mark_of(finding), &sentence, style);
+    block.support(&Vec::from_iter(lines.map(str::to_owned)), &check);
+    block.line("check", &check);
     // A cause lacks the numbers and the names that vary between runs.
-    match finding.summary.as_ref().and_then(|summary| summary.lines().next()) {
-        Some(message) if !finding.cause.is_empty() && message.starts_with(&finding.cause) => {
-            block.line("cause", message)
-        }
-        message => {
-            if !finding.cause.is_empty() {
-                block.line("cause", &finding.cause);
-            }
-            message.into_iter().for_each(|message| block.line("violation", message));
-        }
+    if !finding.cause.is_empty() && sentence != finding.cause {
+        block.line("cause", &finding.cause);
     }
-    let evidence = finding.summary.iter().flat_map(|summary| summary.lines().skip(1));
-    block.lines_below(&evidence.map(str::to_owned).collect::<Vec<_>>());
     finding.known.iter().for_each(|path| block.line("listed in", path));
     finding.trial.iter().for_each(|trial| block.line("found by", trial));
     block
@@ -183,7 +201,6 @@ pub(crate) fn finding_block(finding: &HuntFinding, style: Style) -> Block {
         }
     }
     block.line("shortest", &format!("seed {}, {}", finding.seed, counted(finding.events, "event")));
-    block.line("shrink", &finding.shrink);
     block.reproduce(&finding.reproduce);
     finding.page.iter().for_each(|page| block.page(page));
     block

@@ -1,6 +1,8 @@
 //! The values of a number that meet the bounds, in a sentence.
 
-use super::visible;
+use super::mark::Mark;
+use super::report_block::{Block, Next};
+use super::{Style, visible};
 use crate::results::curves::{Answer, Curve, reliable};
 
 /// Returns the settings that distinguish a curve from the others. It is empty for a single one.
@@ -18,6 +20,19 @@ pub(crate) fn sentences(all: &[Curve<'_>]) -> Vec<String> {
         if all.len() == 1 { text } else { format!("{}: {text}", name(curve, all)) }
     };
     all.iter().filter(|curve| curve.has_bounds()).map(one).collect()
+}
+
+/// Returns the block with those sentences, and the command that shows the first miss.
+pub(super) fn block(all: &[Curve<'_>], style: Style) -> Option<Block> {
+    let first = all.iter().find(|curve| curve.has_bounds())?;
+    let bounds = Vec::from_iter(first.points[0].configuration.bounds.iter().map(ToString::to_string));
+    let mut block = Block::finding(Mark::Limit, &visible(&bounds.join(", ")), style);
+    block.support(&sentences(all), "limit");
+    let mut misses = all.iter().filter(|curve| curve.has_bounds()).filter_map(Curve::nearest_miss);
+    if let Some(found) = misses.find_map(|tested| tested.violations.first()) {
+        block.next(Next { purpose: "see a miss", command: found.example.reproduce.clone() });
+    }
+    Some(block)
 }
 
 fn sentence(key: &str, values: &[&str], answers: &[Answer]) -> String {

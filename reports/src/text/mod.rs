@@ -2,12 +2,15 @@
 //!
 //! Most files write the value of the same name in [`results`](crate::results). The others are:
 //!
+//! - [`screen`]: the layout of every command. It has data, a block for each finding, and the
+//!   [`verdict`]. A [`mark`] begins both of these, and a [`synopsis`] describes a violation.
+//! - [`step_table`]: the steps of a violation.
 //! - [`brief`]: one line for each folder of scenarios. Up to 12 scenarios look as [`summary`]
 //!   writes them.
 //! - [`failure`]: the part of a summary about what went wrong.
 //! - [`style`]: colours, numbers and tables.
 //! - [`columns`]: width, padding, cutting and wrapping.
-//! - [`report_block`]: a title with labelled lines below it.
+//! - [`report_block`]: a heading with labelled lines below it.
 //! - [`event_text`]: an event in words.
 //! - [`cause`], [`figure`], [`lanes`], [`spacetime`], [`states`], [`blame_plot`], [`chart_plot`]:
 //!   drawings.
@@ -16,7 +19,7 @@ pub(crate) mod blame;
 mod blame_plot;
 pub(crate) mod brief;
 pub(crate) mod cause;
-mod cells;
+pub(crate) mod cells;
 pub(crate) mod chart;
 mod chart_plot;
 pub(crate) mod check;
@@ -31,20 +34,26 @@ mod first_screen;
 pub(crate) mod hunt;
 pub(crate) mod lanes;
 pub(crate) mod limits;
+pub(crate) mod mark;
 pub(crate) mod needed_faults;
 pub(crate) mod notation;
+mod pivot;
 pub(crate) mod properties;
 pub(crate) mod regressions;
 pub(crate) mod replay;
 pub(crate) mod report_block;
 pub(crate) mod scale;
+mod screen;
 pub(crate) mod service;
 pub(crate) mod shrink;
 pub(crate) mod spacetime;
 pub(crate) mod states;
+mod step_table;
 pub(crate) mod steps;
 mod style;
 pub(crate) mod summary;
+pub(crate) mod synopsis;
+pub(crate) mod verdict;
 
 pub(crate) use columns::{width, wrapped};
 pub(crate) use style::{Cell, long_span, percent, table};

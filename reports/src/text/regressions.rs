@@ -4,10 +4,10 @@ use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::check::Verdict;
 
 use super::replay::{faithfulness, sentence};
-use super::report_block::Block;
+use super::report_block::{Block, Next};
+use super::synopsis::Synopsis;
 use crate::Exit;
 use crate::program::command;
-use crate::results::checks::Checklist;
 use crate::results::regressions::{Case, Kept, Regressions};
 use crate::results::replay::{Expects, Judgement};
 use crate::text::{Cell, Style, Tint, counted, grouped, table};
@@ -36,95 +36,80 @@ impl Case {
 
     /// The command that accepts the new result, if it is one that can be right.
     pub fn advice(&self) -> Option<String> {
+        self.acceptance().map(|Next { purpose, command }| format!("{purpose}: {command}"))
+    }
+
+    /// The same as a next step.
+    pub fn acceptance(&self) -> Option<Next> {
         let accept = match (self.replayed.judgement(), &self.replayed.verdict) {
             (Judgement::Fixed, _) => " --accept fixed",
             (Judgement::Diverged, Verdict::Pass) => " --accept diverged",
             (Judgement::Diverged, _) => "",
             _ => return None,
         };
-        Some(format!("to accept this result: {}", command(&format!("regress refresh{accept} {}", self.path))))
+        let command = command(&format!("regress refresh{accept} {}", self.path));
+        Some(Next { purpose: "to accept this result", command })
     }
 }
 
-impl Checklist {
-    /// The result of `regress` for a terminal: a table of all cases, then those that are not as
-    /// expected.
-    pub fn regressions(&self, regressions: &Regressions, style: Style) -> String {
-        let (mut parts, failures) = self.regression_parts(regressions, style);
-        parts.extend(failures);
-        parts.join("\n")
-    }
-
-    /// Returns the table with its conclusion, and the cases that are not as expected.
-    pub(super) fn regression_parts(&self, regressions: &Regressions, style: Style) -> (Vec<String>, Vec<String>) {
-        let notes = regressions.cases.iter().filter_map(|case| self.stored_settings_note(case));
-        let notes = notes.map(|note| style.paint(Tint::Doubtful, &note) + "\n").collect();
-        let mut parts = vec![overview(&regressions.cases, style), notes];
-        let mut amiss: Vec<&Case> = regressions.cases.iter().filter(|case| case.exit() != Exit::Pass).collect();
-        // The most serious case comes last.
+impl Regressions {
+    /// Returns the cases that are not as expected, the most serious last.
+    pub(super) fn amiss(&self) -> Vec<&Case> {
+        let mut amiss = Vec::from_iter(self.cases.iter().filter(|case| case.exit() != Exit::Pass));
         amiss.compact_sort_by_key(|case| case.exit());
-        parts.push(format!("{}\n", conclusion(regressions, amiss.len() as u64, style)));
-        parts.retain(|part| !part.is_empty());
-        (parts, amiss.into_iter().map(|case| block(case, style)).collect())
+        amiss
     }
 }
 
-fn overview(cases: &[Case], style: Style) -> String {
-    let cell = |text: &str, tint| Cell { text: text.to_owned(), tint };
-    let mut rows = vec![["case", "events", "result", "reproduced"].map(|head| cell(head, Tint::Faint)).into()];
-    rows.extend(cases.iter().map(|case| {
-        let replayed = &case.replayed;
-        let faithful = replayed.recorded.as_ref().map(|past| past.faithful.brief()).unwrap_or_default();
-        let result = Cell { text: replayed.judgement().label().to_owned(), tint: tint(case) };
-        let events = cell(&grouped(replayed.events), Tint::None);
-        vec![cell(&replayed.scenario, Tint::None), events, result, cell(&faithful, Tint::None)]
-    }));
-    if cases.is_empty() { String::new() } else { table(&rows, style) }
-}
-
-fn tint(case: &Case) -> Tint {
-    match case.exit() {
-        Exit::Pass => Tint::Good,
-        Exit::Inconclusive | Exit::NothingTested => Tint::Doubtful,
-        _ => Tint::Bad,
-    }
-}
-
-fn conclusion(regressions: &Regressions, amiss: u64, style: Style) -> String {
-    let ran = regressions.cases.len() as u64;
-    let cases = counted(ran, "case");
+/// Counts the results of the cases.
+pub(super) fn conclusion(regressions: &Regressions) -> String {
+    let (ran, amiss) = (regressions.cases.len() as u64, regressions.amiss());
+    let back = amiss.iter().filter(|case| case.replayed.judgement() == Judgement::FailsAgain).count() as u64;
     match ran {
         _ if regressions.is_interrupted() => {
-            let text = format!("interrupted: {} of {} were replayed", grouped(ran), counted(regressions.asked, "case"));
-            style.paint(Tint::Doubtful, &text)
+            format!("{} of {} were replayed", grouped(ran), counted(regressions.asked, "case"))
         }
-        0 => style.paint(Tint::Doubtful, "no case was replayed"),
-        1 if amiss == 0 => style.paint(Tint::Good, "as expected"),
-        1 => style.paint(Tint::Bad, "not as expected"),
-        _ if amiss == 0 => style.paint(Tint::Good, &format!("all {cases} as expected")),
-        _ => style.paint(Tint::Bad, &format!("{} of {cases} not as expected", grouped(amiss))),
+        0 => "no case was replayed".to_owned(),
+        _ if amiss.is_empty() => format!("{} as expected", counted(ran, "case")),
+        _ if back == amiss.len() as u64 => {
+            format!("{} {} back", counted(back, "fixed bug"), if back == 1 { "is" } else { "are" })
+        }
+        _ => format!("{} of {} not as expected", grouped(amiss.len() as u64), counted(ran, "case")),
     }
 }
 
-/// The details of a case that is not as expected.
-fn block(case: &Case, style: Style) -> String {
-    let replayed = &case.replayed;
-    let mut block = Block::new(style);
-    block.title(tint(case), replayed.judgement().label(), &replayed.scenario);
-    block.line("protocol", &replayed.protocol);
-    block.line("reason", &case.sentence());
-    if let Verdict::Violation(violation) = &replayed.verdict {
-        block.line("counterexample", "");
-        block.lines_below(&violation.story);
-    }
-    if let Some(past) = &replayed.recorded {
-        faithfulness(&mut block, &past.faithful);
-    }
-    if let Some(advice) = case.advice() {
-        block.line("next", &advice);
-    }
-    block.reproduce(&case.reproduce());
-    block.text()
+/// Returns the signature of the violation that a case has now.
+pub(super) fn signature(case: &Case) -> Option<String> {
+    let Verdict::Violation(violation) = &case.replayed.verdict else { return None };
+    Some(violation.signature())
+}
+
+/// The block of a case that is not as expected. `places` are the scenarios with the same violation.
+pub(super) fn block(case: &Case, places: &[String], details: bool, style: Style) -> Block {
+    let (replayed, mark) = (&case.replayed, case.exit().into());
+    let mut block = match &replayed.verdict {
+        Verdict::Violation(violation) => {
+            let signature = violation.signature();
+            let found = match replayed.judgement() {
+                Judgement::FailsAgain => format!("{}, which had been fixed", replayed.scenario),
+                _ => format!("{}, which {}", replayed.scenario, case.sentence()),
+            };
+            let synopsis = case.synopsis.clone().filter(|_| !details);
+            let synopsis = synopsis.unwrap_or_else(|| Synopsis::of_story(&signature, &violation.story, &[]));
+            synopsis.block(mark, &signature, &[&[found], places].concat(), style)
+        }
+        _ => {
+            let mut block = Block::finding(mark, &case.sentence(), style);
+            block.line("case", &replayed.scenario);
+            block
+        }
+    };
+    // A bug that is back is a failure, however closely its run follows the recorded one.
+    let is_needed = details || replayed.judgement() != Judgement::FailsAgain;
+    replayed.recorded.iter().filter(|_| is_needed).for_each(|past| faithfulness(&mut block, &past.faithful));
+    block.next(case.acceptance().unwrap_or_else(|| Next::replay(&case.reproduce())));
+    case.page.iter().for_each(|page| block.page(page));
+    block
 }
 
 /// A table of saved cases for a terminal.

@@ -1,184 +1,179 @@
 //! The result of `replay` for a terminal.
 
 use shaketable_sim::base::time::Instant;
-use shaketable_sim::check::CheckKind;
-use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::check::{CheckKind, Verdict, Violation};
 use shaketable_sim::result::Checkpoint;
 
+use super::cause::causal_slice;
+use super::cells::labelled;
 use super::columns::wrap_words;
-use super::figure::in_one_band;
+use super::figure::{figure, in_one_band};
 use super::lanes::{Bar, Lanes, lanes};
-use super::needed_faults::MAX_UNTESTED;
-use super::report_block::{Block, add_divergence};
-use super::steps::{Brevity, steps};
-use crate::cause::figure::Figure;
-use crate::cause::{Explanation, Row, Weight, explain};
+use super::mark::Mark;
+use super::report_block::{Block, NONDETERMINISTIC, Next, add_divergence};
+use super::screen::Screen;
+use super::states::states;
+use super::step_table::{WIDTH, step_table};
+use super::synopsis::Synopsis;
+use super::{Style, Tint, counted, failure, grouped};
+use crate::Exit;
+use crate::cause::{Explanation, explain, rounded};
+use crate::program::line_width;
 use crate::recording::Recording;
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
 use crate::results::replay_match::Faithful;
 use crate::results::run_summary::RunSummary;
-use crate::results::summary::Tested;
-use crate::text::{Style, Tint, counted, grouped, visible};
+use crate::results::summary::{Tested, is_bound};
 
-/// The result of a single run for a terminal. The last line says how it compares with the recorded
-/// run. Unless it `is_full`, a long timeline is shortened.
-/// `untested` is the result of a passing run that lacks the evidence for a pass.
-pub fn replayed(
-    replayed: &Replayed,
-    untested: Option<&Tested>,
-    summary: &RunSummary,
-    is_full: bool,
-    style: Style,
-) -> String {
-    report(replayed, untested, summary.rows(if is_full { usize::MAX } else { TIMELINE }), Parts::Violation, style)
-}
-
-/// The most entries of the timeline of a pass, and of a violation, whose diagram has its faults.
+/// The most entries of a timeline, unless the report is full.
 const TIMELINE: usize = 24;
-const BRIEF_TIMELINE: usize = 3;
 
-/// The lines of a brief report, unless its steps need more.
-const HEIGHT: usize = 55;
-
-/// The beginning of the hint that ends the story of a violated rule of consensus.
-const OPT_OUT: &str = "if the nodes are not one consensus group";
-
-/// A violation on one screen: the failure, its key events, and the summary of the run.
-pub fn brief_replay(replayed: &Replayed, recording: &Recording, columns: usize, style: Style) -> Option<String> {
-    let (Verdict::Violation(violation), explanation) = (&replayed.verdict, explain(recording)?) else {
-        return None;
-    };
-    if violation.check == CheckKind::Panic {
-        return None; // Its backtrace and the log before it matter more than brevity.
-    }
-    let has_code = |mark: &dyn Fn(&Row) -> bool| explanation.rows.iter().any(|row| row.step.is_some() && mark(row));
-    let marks = [
-        (has_code(&|row| recording.code.fields.contains_key(&row.event)), "Δ changed fields"),
-        (has_code(&|row| recording.code.sources(row.event).next().is_some()), "@ code"),
-        (true, "`--step N` shows one step, `--full` all events"),
-    ];
-    let marks = Vec::from_iter(marks.into_iter().filter(|(is_used, _)| *is_used).map(|(_, text)| text));
-    let mut more = style.paint(Tint::Faint, &wrap_words(&marks.join(" · "), columns).join("\n"));
-    more.extend(recording.shrink.iter().map(|command| format!("\nfor a shorter run: {command}")));
-    let scope = explanation.summary.scope.iter().flat_map(|scope| wrap_words(scope, columns));
-    let scope = String::from_iter(scope.map(|line| line + "\n"));
-    let is_active = |lane| explanation.rows.iter().any(|row| row.step.is_some() && row.on.contains(&lane));
-    let screen = |brevity: Brevity| {
-        let figure = explanation.figure.as_ref().map(|figure| {
-            let figure = figure.without_bystanders(&|lane| brevity == Brevity::Full || is_active(lane));
-            let figure = if brevity < Brevity::OneBand { figure } else { in_one_band(figure, columns) };
-            // The frames of a stall have no steps.
-            let has_captions = brevity < Brevity::NoCaptions || explanation.summary.scope.is_some();
-            super::figure::figure(&figure, columns, has_captions, style) + "\n"
-        });
-        let summary = RunSummary::new(recording, recording.availability.clone());
-        let summary =
-            if figure.is_none() && brevity == Brevity::Full { summary.rows(BRIEF_TIMELINE) } else { Vec::new() };
-        let parts = if brevity == Brevity::Full { Parts::Run } else { Parts::Identity };
-        let rest = format!("{more}\n\n{}", report(replayed, None, summary, parts, style));
-        let head =
-            format!("{}\n{}{scope}", heading(violation, &explanation, brevity, style), figure.unwrap_or_default());
-        let height = HEIGHT.saturating_sub(head.lines().count() + rest.lines().count());
-        format!("{head}{}{rest}", steps(recording, &explanation, (brevity, height), (columns, style)))
-    };
-    let fitting = Brevity::ALL.into_iter().map(screen).find(|text| text.lines().count() <= HEIGHT);
-    // Steps lose their fields only if that makes them fit.
-    fitting.or_else(|| Some(screen(Brevity::NoCaptions)))
+/// What the report of a single run needs beside its result.
+#[derive(Clone)]
+pub struct ReplayReport<'a> {
+    /// The result.
+    pub replayed: &'a Replayed,
+    /// The recording of the run, if its violation is to be explained.
+    pub recording: Option<&'a Recording>,
+    /// Its timeline and figures.
+    pub summary: &'a RunSummary,
+    /// How many lines of its story are decisive, if the others are logs of programs.
+    pub lead_lines: Option<usize>,
+    /// The result of a passing run that lacks the evidence for a pass.
+    pub untested: Option<&'a Tested>,
+    /// [What has held](super::verdict::what_held) in a passing run.
+    pub held: String,
+    /// What it has not tested, and other remarks, each with its label.
+    pub remarks: Vec<(&'static str, String)>,
+    /// The step that follows a violation.
+    pub next: Option<Next>,
+    /// Whether to show all events around the steps, and the whole timeline.
+    pub is_full: bool,
 }
 
-/// The violation, its cause if that is known, and its data.
-fn heading(violation: &Violation, explanation: &Explanation, brevity: Brevity, style: Style) -> String {
-    let (summary, figure) = (&explanation.summary, explanation.figure.as_ref());
-    let mut head = Block::new(style);
-    head.title(Tint::Bad, "violated", &violation.signature());
-    head.lines("remains", &Vec::from_iter(summary.remaining_faults.iter().map(|fault| visible(fault))));
-    let (failure, details) = violation.story.split_at(violation.story.len().min(1));
-    head.lines("failure", failure);
-    // A figure shows the events that the violation names, but not why one of them is wrong.
-    let least = if figure.is_some() { Weight::Stale } else { Weight::Key };
-    let key = explanation.rows.iter().filter(|row| row.weight >= least).max_by_key(|row| row.weight);
-    let cause = summary.cause.as_ref().map(|step| ("cause", step));
-    if let Some((label, (number, why))) = cause.or(key.and_then(|row| Some(("key event", row.step.as_ref()?)))) {
-        // Only its last sentence says why a deposed leader is wrong.
-        let is_brief = brevity > Brevity::Full && cause.is_none() && key.is_some_and(|row| row.weight == Weight::Stale);
-        let why = why.rsplit_once(". ").filter(|_| is_brief).map_or(why.as_str(), |(_, last)| last);
-        head.line(label, &format!("step {number}: {}", visible(why)));
-    }
-    let is_told = |figure: &&Figure| {
-        if figure.is_disputed { !figure.is_unanimous && brevity < Brevity::KeyFields } else { brevity == Brevity::Full }
-    };
-    if let Some(figure) = figure.filter(|_| summary.scope.is_none()).filter(is_told) {
-        head.line(if figure.is_disputed { "disputed" } else { "recent data" }, &visible(&figure.title));
-    }
-    // The steps have the earlier events too, and the figure the states of the nodes.
-    let is_repeated = |line: &str| line.starts_with("earlier, ") || figure.is_some() && line.starts_with("nodes: ");
-    let is_kept = |line: &&String| brevity == Brevity::Full || !is_repeated(line);
-    // The way to disable a rule says nothing about this failure. It is last, and gives way early.
-    let (hints, facts): (Vec<_>, Vec<_>) = details.iter().filter(is_kept).partition(|line| line.starts_with(OPT_OUT));
-    let hints = hints.into_iter().filter(|_| brevity < Brevity::NoLanes);
-    head.lines("details", &Vec::from_iter(facts.into_iter().chain(hints).cloned()));
-    head.text()
-}
-
-/// How much a report has, each in addition to the previous.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Parts {
-    Identity,
-    Run,
-    Violation,
-}
-
-fn report(
-    replayed: &Replayed,
-    untested: Option<&Tested>,
-    summary: Vec<(&str, Vec<String>)>,
-    parts: Parts,
-    style: Style,
-) -> String {
-    let mut block = Block::new(style);
-    block.line("scenario", &replayed.scenario);
-    if parts != Parts::Identity {
-        block.line("protocol", &replayed.protocol);
-    }
-    block.line("seed", &replayed.seed.to_string());
-    if parts != Parts::Identity {
-        block.line("run", &format!("{} in {}", counted(replayed.events, "event"), replayed.end));
-    }
-    block.line("digest", &format!("{:016x}", replayed.digest));
-    summary.iter().for_each(|(label, lines)| block.lines(label, lines));
-    if let (Verdict::Violation(violation), Parts::Violation) = (&replayed.verdict, parts) {
-        if violation.at > Instant::ZERO {
-            block.line("detected at", &violation.at.to_string());
+impl ReplayReport<'_> {
+    /// Returns the text for a terminal.
+    pub fn text(&self, style: Style) -> String {
+        let (replayed, mut screen) = (self.replayed, Screen::new(style));
+        let violation = if let Verdict::Violation(violation) = &replayed.verdict { Some(violation) } else { None };
+        let synopsis = match violation {
+            Some(violation) => Some(self.explain(violation, &mut screen, style)),
+            None => {
+                screen.data(self.facts(&[], style));
+                None
+            }
+        };
+        screen.data(self.remarks.iter().map(|(label, text)| labelled(Tint::Doubtful, label, text, style)).collect());
+        if let Some((violation, synopsis)) = violation.zip(synopsis) {
+            let signature = violation.signature();
+            let mark = if is_bound(&signature) { Mark::Missed } else { Mark::Fail };
+            let mut block = synopsis.block(mark, &signature, &[], style);
+            self.next.iter().for_each(|next| block.next(next.clone()));
+            screen.findings([block]);
+        } else if let Some(next) = &self.next {
+            let mut block = Block::new(style);
+            block.next(next.clone());
+            screen.findings([block]);
         }
-        block.lines("counterexample", &violation.story);
-        block.lines("operations", &picture(&replayed.operations, style));
-        block.faults(&replayed.faults);
+        if let Some(split) = &replayed.wavering {
+            let mut block = Block::finding(Mark::Fail, NONDETERMINISTIC, style);
+            add_divergence(&mut block, split);
+            screen.findings([block]);
+        }
+        screen.findings(self.untested.and_then(|tested| failure::verdict(tested, style)));
+        let exit = self.untested.map_or(replayed.exit(), |tested| tested.outcome.exit());
+        screen.with_verdict(exit, &self.verdict(exit))
     }
-    if let Some(past) = &replayed.recorded {
-        compared(&mut block, past);
+
+    fn verdict(&self, exit: Exit) -> String {
+        let replayed = self.replayed;
+        let seed = format!("seed {}", replayed.seed);
+        match &replayed.verdict {
+            _ if self.untested.is_some() => format!("{seed}: nothing tested"),
+            _ if replayed.recorded.is_some() || exit == Exit::Nondeterministic => {
+                format!("{seed}: {}", sentence(replayed).1)
+            }
+            Verdict::Pass => format!("{seed}: {}", self.held),
+            Verdict::Violation(violation) if is_bound(&violation.signature()) => format!("{seed} missed a bound"),
+            Verdict::Violation(violation) if violation.at > Instant::ZERO => {
+                format!("{seed}, at {}: {}", rounded(violation.at), replayed.verdict)
+            }
+            verdict => format!("{seed}: {verdict}"),
+        }
     }
-    if let Some(split) = &replayed.wavering {
-        add_divergence(&mut block, split);
+
+    /// Adds the data that explain a violation, and returns what its block says.
+    fn explain(&self, violation: &Violation, screen: &mut Screen, style: Style) -> Synopsis {
+        let columns = line_width(WIDTH);
+        // The backtrace of a panic, and the logs of programs, matter more than brevity.
+        let is_brief = !self.is_full && self.lead_lines.is_none() && violation.check != CheckKind::Panic;
+        if let Some((recording, explanation)) =
+            self.recording.filter(|_| is_brief).and_then(|it| Some((it, explain(it)?)))
+        {
+            screen.data(brief_figure(&explanation, columns, style));
+            screen.data(step_table(recording, &explanation, columns, style));
+            screen.data(self.differences(style));
+            let mut synopsis = Synopsis::of_explanation(recording, &explanation, &violation.story);
+            synopsis.faults = explanation.summary.remaining_faults;
+            synopsis.lead.iter_mut().for_each(|lead| lead.text = format!("step {}: {}", lead.step, lead.text));
+            return synopsis;
+        }
+        if let Some(recording) = self.recording {
+            screen.data(causal_slice(recording, columns, style));
+            let shown = recording.violation().and_then(|violation| violation.event);
+            screen.data(shown.map_or_default(|event| states(recording, event, columns, style)));
+        }
+        let (lead, logs) = violation.story.split_at(self.lead_lines.unwrap_or(usize::MAX).min(violation.story.len()));
+        screen.data(self.facts(logs.strip_prefix(&[String::new()]).unwrap_or(logs), style));
+        Synopsis::of_story(&violation.signature(), lead, &[])
     }
-    if let Some(result) = untested.and_then(|tested| super::failure::verdict(tested, style)) {
-        return format!("{}\n{}", block.text(), result.text());
+
+    /// Returns the identity, the timeline and the figures of the run.
+    fn facts(&self, details: &[String], style: Style) -> String {
+        let (replayed, mut block) = (self.replayed, Block::new(style));
+        block.line("scenario", &replayed.scenario);
+        block.line("protocol", &replayed.protocol);
+        block.line("seed", &replayed.seed.to_string());
+        block.line("run", &format!("{} in {}", counted(replayed.events, "event"), replayed.end));
+        block.line("digest", &format!("{:016x}", replayed.digest));
+        let entries = if self.is_full { usize::MAX } else { TIMELINE };
+        self.summary.rows(entries).iter().for_each(|(label, lines)| block.lines(label, lines));
+        if let Verdict::Violation(violation) = &replayed.verdict {
+            if violation.at > Instant::ZERO {
+                block.line("detected at", &violation.at.to_string());
+            }
+            block.lines("details", details);
+            block.lines("operations", &picture(&replayed.operations, style));
+            block.faults(&replayed.faults);
+        }
+        replayed.recorded.iter().for_each(|past| compared(&mut block, past));
+        block.text()
     }
-    let (tint, text) = sentence(replayed);
-    let gap = if parts == Parts::Identity { "" } else { "\n" };
-    format!("{}{gap}{}\n", block.text(), style.paint(tint, &text))
+
+    /// Returns how the run differs from the recorded one, if it does.
+    fn differences(&self, style: Style) -> String {
+        let mut block = Block::new(style);
+        let differing = self.replayed.recorded.iter().filter(|past| past.faithful != Faithful::Exactly);
+        differing.for_each(|past| compared(&mut block, past));
+        block.text()
+    }
 }
 
-/// Introduces a long report of a violation with its decisive facts and its first faults.
-pub fn replay_heading(signature: &str, facts: &[String], faults: &[String], style: Style) -> String {
-    let mut block = Block::new(style);
-    block.title(Tint::Bad, "violated", signature);
-    block.lines("failure", facts);
-    let (shown, omitted) = faults.split_at(faults.len().min(MAX_UNTESTED));
-    block.faults(shown);
-    if !omitted.is_empty() {
-        block.lines_below(&[format!("and {} more, listed below", omitted.len())]);
-    }
-    block.text() + "\n"
+/// Draws the frames that fit side by side, and the nodes that take part in the steps.
+fn brief_figure(explanation: &Explanation, columns: usize, style: Style) -> String {
+    let is_active = |lane| explanation.rows.iter().any(|row| row.step.is_some() && row.on.contains(&lane));
+    // The frames of a stall have no steps, so they keep their sentences.
+    let scope = explanation.summary.scope.as_ref();
+    let drawn = explanation.figure.as_ref().map_or_default(|whole| {
+        let is_guess = !whole.is_disputed && scope.is_none();
+        let title = if is_guess {
+            style.paint(Tint::Faint, "recent data, which may be unrelated:") + "\n"
+        } else {
+            String::new()
+        };
+        title + &figure(&in_one_band(whole.without_bystanders(&is_active), columns), columns, scope.is_some(), style)
+    });
+    drawn + &String::from_iter(scope.into_iter().flat_map(|scope| wrap_words(scope, columns)).map(|line| line + "\n"))
 }
 
 /// Width of a drawing next to its label, in columns.
@@ -263,22 +258,5 @@ pub(crate) fn sentence(replayed: &Replayed) -> (Tint, String) {
         }
         Judgement::Undecided => (Tint::Doubtful, format!("{verdict}; the recorded run violated {recorded}")),
         Judgement::Nondeterministic => (Tint::Bad, NONDETERMINISTIC.to_owned()),
-    }
-}
-
-const NONDETERMINISTIC: &str = "nondeterministic: the same seed produced two different runs";
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_heading_counts_the_faults_that_it_omits() {
-        let heading = |count: usize| {
-            let faults: Vec<String> = (1..=count).map(|node| format!("kill n{node}")).collect();
-            replay_heading("command/after", &["it exited".to_owned()], &faults, Style::Plain)
-        };
-        assert!(heading(4).contains("kill n4") && !heading(4).contains("more"), "{}", heading(4));
-        assert!(heading(7).contains("and 3 more, listed below") && !heading(7).contains("kill n5"), "{}", heading(7));
     }
 }

@@ -1,53 +1,95 @@
-//! A block of a report: a title with labelled lines below it.
+//! A block of a report: a heading with labelled lines below it, and the command to run next.
 
+use super::columns::padded;
+use super::mark::Mark;
 use crate::cause::faults::without_defaults;
 use crate::documents::format::Details;
 use crate::program::line_width;
 use crate::results::nondeterminism::{Split, SplitPoint};
 use crate::text::{Style, Tint, counted, grouped, width, wrapped};
 
-/// The column in which the text beside a label begins.
-const INDENT: usize = 14;
+/// The fewest columns of the labels of a finding, and of another block.
+const FINDING_LABEL: usize = 7;
+const LABEL: usize = 10;
 
-/// A title with labelled lines below it.
+/// A longer label gets a line of its own.
+const MAX_LABEL: usize = 18;
+
+/// The sentence about a seed whose runs differ.
+pub(super) const NONDETERMINISTIC: &str = "nondeterministic: the same seed produced two different runs";
+
+/// The command that a user should run next.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Next {
+    /// What it is for: `see the steps`.
+    pub purpose: &'static str,
+    /// The command.
+    pub command: String,
+}
+
+impl Next {
+    /// Returns the step that replays a failure.
+    pub(crate) fn replay(command: &str) -> Next {
+        Next { purpose: "see the steps", command: command.to_owned() }
+    }
+}
+
+enum Heading {
+    None,
+    /// The lines after the sentence support it. `topic` names the finding in a document.
+    Finding {
+        mark: Mark,
+        sentence: String,
+        evidence: Vec<String>,
+        topic: String,
+    },
+    Title {
+        tint: Tint,
+        title: String,
+        of: String,
+    },
+}
+
+/// A heading with labelled lines below it.
 pub(crate) struct Block {
-    tint: Tint,
-    title: String,
-    of: String,
-    text: String,
-    /// The same text, with lines that fit the terminal.
-    fitted: String,
+    heading: Heading,
+    /// Each with its label, which is empty if it continues the one before.
+    rows: Vec<(String, String)>,
+    next: Option<Next>,
     page: Option<String>,
     style: Style,
 }
 
 impl Block {
     pub(crate) fn new(style: Style) -> Block {
-        let (title, of, text) = (String::new(), String::new(), String::new());
-        Block { tint: Tint::None, title, of, text, fitted: String::new(), page: None, style }
+        Block { heading: Heading::None, rows: Vec::new(), next: None, page: None, style }
     }
 
+    /// Begins the block of a finding.
+    pub(crate) fn finding(mark: Mark, sentence: &str, style: Style) -> Block {
+        let (sentence, topic) = (sentence.to_owned(), sentence.to_owned());
+        Block { heading: Heading::Finding { mark, sentence, evidence: Vec::new(), topic }, ..Block::new(style) }
+    }
+
+    /// Adds the lines that support the sentence of a finding, and its name in documents.
+    pub(crate) fn support(&mut self, lines: &[String], name: &str) {
+        if let Heading::Finding { evidence, topic, .. } = &mut self.heading {
+            evidence.extend_from_slice(lines);
+            name.clone_into(topic);
+        }
+    }
+
+    /// Gives a block that is no finding a title.
     pub(crate) fn title(&mut self, tint: Tint, title: &str, of: &str) {
-        let colon = if of.is_empty() { "" } else { ":" };
-        (self.tint, self.title, self.of) = (tint, format!("{title}{colon}"), of.to_owned());
+        self.heading = Heading::Title { tint, title: title.to_owned(), of: of.to_owned() };
     }
 
     pub(crate) fn line(&mut self, label: &str, text: &str) {
-        // A label that is too long for its column gets a line of its own.
-        if 2 + width(label) >= INDENT && !text.is_empty() {
+        if width(label) > MAX_LABEL && !text.is_empty() {
             self.line(label, "");
             return self.line("", text);
         }
-        let gap = " ".repeat(INDENT.saturating_sub(2 + width(label)));
-        let label = self.style.paint(Tint::Faint, label);
-        let line = |text: &str| format!("{}\n", format!("  {label}{gap}{text}").trim_end());
-        self.text += &line(text);
-        let limit = line_width(usize::MAX);
-        // A drawing means nothing if its lines are broken.
-        let stays =
-            INDENT + width(text) <= limit || text.contains(|letter| ('\u{2500}'..='\u{259f}').contains(&letter));
-        let words = text.split_whitespace().map(str::to_owned);
-        self.fitted += &if stays { line(text) } else { line(&wrapped(words, INDENT + 2, limit)) };
+        self.rows.push((label.to_owned(), text.to_owned()));
     }
 
     pub(crate) fn lines(&mut self, label: &str, lines: &[String]) {
@@ -66,16 +108,13 @@ impl Block {
         lines.iter().for_each(|line| self.line("", line));
     }
 
-    pub(crate) fn reproduce(&mut self, command: &str) {
-        let line = format!("reproduce: {}\n", self.style.paint(Tint::Strong, command));
-        self.text += &line;
-        self.fitted += &line;
+    pub(crate) fn next(&mut self, next: Next) {
+        self.next = Some(next);
     }
 
-    pub(crate) fn shrink(&mut self, command: &str) {
-        let line = format!("shrink:    {command}\n");
-        self.text += &line;
-        self.fitted += &line;
+    /// Makes the replay of a failure the next step.
+    pub(crate) fn reproduce(&mut self, command: &str) {
+        self.next(Next::replay(command));
     }
 
     pub(crate) fn page(&mut self, path: &str) {
@@ -84,18 +123,75 @@ impl Block {
 
     /// The block for a terminal.
     pub(crate) fn text(self) -> String {
-        let Block { tint, title, of, fitted: text, page, style, .. } = self;
-        let head = format!("{} {}", style.paint(tint, &title), style.paint(Tint::Strong, &of));
-        let head = if title.is_empty() { String::new() } else { format!("{}\n", head.trim_end()) };
-        let page = page.map_or(String::new(), |path| format!("page:      {path}\n"));
-        format!("{head}{text}{page}")
+        let limit = line_width(usize::MAX);
+        self.head(limit) + &self.body(limit, self.page.as_deref())
     }
 
-    /// The block for a document.
+    /// The block for a document, which links to the page.
     pub(crate) fn details(self) -> Details {
-        let Block { tint, title, of, text, page, .. } = self;
-        Details { tint, title: format!("{title} {of}").trim_end().to_owned(), text, page }
+        let body = self.body(usize::MAX, None);
+        let (tint, title, text) = match &self.heading {
+            Heading::None => (Tint::None, String::new(), body),
+            Heading::Finding { mark, topic, .. } => {
+                (mark.tint(), format!("{}: {topic}", mark.word()), self.head(usize::MAX) + &body)
+            }
+            Heading::Title { tint, title, of } => (*tint, format!("{title}: {of}"), body),
+        };
+        Details { tint, title, text, page: self.page }
     }
+
+    fn head(&self, limit: usize) -> String {
+        let style = self.style;
+        match &self.heading {
+            Heading::None => String::new(),
+            Heading::Title { tint, title, of } => {
+                format!("{} {}\n", style.paint(*tint, &format!("{title}:")), style.paint(Tint::Strong, of))
+            }
+            Heading::Finding { mark, sentence, evidence, .. } => {
+                let indent = width(mark.word()) + 2;
+                let sentence = style.paint(Tint::Strong, &fitted(sentence, indent, indent, limit));
+                let line = |text: &String| ended(&format!("{:indent$}{}", "", fitted(text, indent, indent + 2, limit)));
+                format!("{}  {sentence}\n", mark.painted(style)) + &String::from_iter(evidence.iter().map(line))
+            }
+        }
+    }
+
+    fn body(&self, limit: usize, page: Option<&str>) -> String {
+        let labels = self.rows.iter().map(|(label, _)| width(label)).filter(|label| *label <= MAX_LABEL);
+        let is_finding = matches!(self.heading, Heading::Finding { .. });
+        let column = labels.fold(if is_finding { FINDING_LABEL } else { LABEL }, usize::max);
+        let row = |label: &str, text: &str| {
+            ended(&format!(
+                "  {}{}  {text}",
+                self.style.paint(Tint::Faint, label),
+                &padded(label, column)[label.len()..]
+            ))
+        };
+        let indent = column + 4;
+        let mut text = String::from_iter(
+            self.rows.iter().map(|(label, text)| row(label, &fitted(text, indent, indent + 2, limit))),
+        );
+        // A command or a path stays on one line, so that it can be pasted.
+        if let Some(Next { purpose, command }) = &self.next {
+            text += &row("next", &format!("{purpose}: {}", self.style.paint(Tint::Strong, command)));
+        }
+        text.extend(page.map(|path| row("", &format!("or open {path}"))));
+        text
+    }
+}
+
+fn ended(line: &str) -> String {
+    format!("{}\n", line.trim_end())
+}
+
+/// Wraps a text that starts in one column, and whose further lines start in another.
+fn fitted(text: &str, start: usize, indent: usize, limit: usize) -> String {
+    // A drawing means nothing if its lines are broken.
+    let is_drawing = text.contains(|letter| ('\u{2500}'..='\u{259f}').contains(&letter));
+    if start + width(text) <= limit || is_drawing {
+        return text.to_owned();
+    }
+    wrapped(text.split_whitespace().map(str::to_owned), indent, limit)
 }
 
 /// Adds the event at which two runs with the same seed diverge, and the likely causes.

@@ -2,6 +2,7 @@
 
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::plan::figure::Unit;
+use shaketable_sim::result::remark::RemarkKind;
 
 use super::cells::{faint, labelled, plain, result_lines, total_width, with_result};
 use super::columns::padded;
@@ -10,10 +11,10 @@ use super::{Cell, Style, Tint, counted, grouped, table, visible, width};
 use crate::program::line_width;
 use crate::results::checks::Checklist;
 use crate::results::columns::Distribution;
-use crate::results::curves::is_bound;
-use crate::results::evidence::Evidence;
+use crate::results::evidence::{Evidence, Gap};
 use crate::results::service::{Configuration, MILLION, ServiceFigures};
-use crate::results::summary::{Tested, totals};
+use crate::results::summary::Tested;
+use crate::results::summary::is_bound;
 
 /// A wider table is split in two, before the column [`FAILOVER`].
 const WIDTH: usize = 132;
@@ -336,17 +337,18 @@ impl<'a> ServiceTable<'a> {
         grid
     }
 
-    /// Returns the lines on what a comparison has tested. Its rows share most of their gaps.
-    pub(crate) fn evidence(&self, style: Style) -> String {
-        let (_, sum) = totals(self.rows.iter().map(|row| row.tested));
-        let mut text =
-            Evidence(&sum).summary().map_or_else(String::new, |it| labelled(Tint::Faint, "tested", &it, style));
+    /// Returns the remarks on a comparison. Its rows share most of their gaps.
+    pub(crate) fn evidence(&self, details: bool, style: Style) -> String {
+        let mut text = String::new();
         for row in &self.rows {
             for (tint, label, remark) in Evidence(&row.tested.coverage).remark_rows() {
                 text += &labelled(tint, label, &format!("{}: {remark}", self.name(row)), style);
             }
         }
-        let gaps = self.remarks(&|row| Evidence(&row.tested.coverage).gaps().iter().map(|gap| gap.text()).collect());
+        // A comparison of figures often has no faults on purpose.
+        let is_shown = |gap: &Gap| details || gap.kind != RemarkKind::NoEffectiveFault || gap.effect.prevents_pass();
+        let of_row = |row: &Row<'_>| Evidence(&row.tested.coverage).gaps().into_iter().filter(is_shown);
+        let gaps = self.remarks(&|row| of_row(row).map(|gap| gap.text()).collect());
         text.extend(gaps.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style)));
         text
     }

@@ -14,7 +14,7 @@ pub fn headline(before: &Size, after: &Size) -> String {
 }
 
 /// The result of `shrink` for a terminal.
-pub fn shrunk_text(shrunk: &Shrunk, style: Style) -> String {
+pub fn shrunk_text(shrunk: &Shrunk, page: Option<&str>, style: Style) -> String {
     let Shrunk { before, after, .. } = shrunk;
     let mut block = Block::new(style);
     block.title(Tint::Good, "shrunk", &format!("{}, {}", headline(before, after), counted(shrunk.runs, "run")));
@@ -35,6 +35,7 @@ pub fn shrunk_text(shrunk: &Shrunk, style: Style) -> String {
         block.line("note", "the budget ran out before shrinking finished; rerun the command to resume");
     }
     block.reproduce(&shrunk.reproduce);
+    page.into_iter().for_each(|page| block.page(page));
     block.text()
 }
 
@@ -87,7 +88,7 @@ mod tests {
 
     #[test]
     fn what_is_left_is_told_beside_what_it_was() {
-        insta::assert_snapshot!(shrunk_text(&report(), Style::Plain));
+        insta::assert_snapshot!(shrunk_text(&report(), None, Style::Plain));
     }
 
     #[test]
@@ -104,11 +105,11 @@ mod tests {
         ];
         for (verdict, told, short) in verdicts {
             let report = Shrunk { right: Some(verdict), ..report() };
-            let text = shrunk_text(&report, Style::Plain);
+            let text = shrunk_text(&report, None, Style::Plain);
             assert!(text.contains(told), "{text}");
             assert_eq!(shrunk_json(&report)["right"], short);
         }
-        assert!(!shrunk_text(&report(), Style::Plain).contains("the reference implementation"));
+        assert!(!shrunk_text(&report(), None, Style::Plain).contains("the reference implementation"));
         assert_eq!(shrunk_json(&report())["right"], Value::Null);
     }
 

@@ -1,47 +1,51 @@
 //! The result of a sweep for a terminal: one line for each scenario, their coverage and failures.
 
-use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::result::{Coverage, FaultCounts};
 
 use crate::program::line_width;
 use crate::results::checks::Checklist;
 use crate::results::curves::{Curve, curves};
-use crate::results::summary::{Outcome, Summary, Tested, totals};
-use crate::text::brief::FEW;
-use crate::text::cells::labelled;
-pub(crate) use crate::text::cells::{faint, plain, result, tint};
-use crate::text::cells::{result_lines, seeds, with_result};
+use crate::results::summary::{Summary, Tested, totals};
+use crate::text::cells::FEW;
+pub(crate) use crate::text::cells::{faint, plain, result};
+use crate::text::cells::{labelled, result_lines, seeds, with_result};
 use crate::text::chart::charts;
 use crate::text::chart_plot::plots;
-use crate::text::report_block::Block;
+use crate::text::screen::Screen;
 use crate::text::service::ServiceTable;
-use crate::text::{Cell, Style, Tint, counted, failure, first_screen, grouped, limits, long_span, table, wrapped};
+use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table, wrapped};
+use crate::text::{evidence, failure, first_screen, limits, pivot, verdict};
 
 /// Width of text, in columns. Tables may be wider.
-const WIDTH: usize = 110;
+const WIDTH: usize = 100;
 
 /// Counters that have a column in the table.
 const IN_TABLE: [&str; 4] = ["completed-ops", "events", "faults", "faults-acted"];
 
 impl Checklist {
-    /// The output of `run`: the failures, the most serious first, then the tables and the result.
-    pub fn failures_first(&self, summary: &Summary, details: bool, style: Style) -> String {
-        let all = &summary.scenarios;
-        let (tables, result) = if details || all.len() <= FEW || ServiceTable::new(all, self).is_comparison {
-            self.by_scenario(summary, details, style)
+    /// The output of `run`. With `details`, it has all counters, figures and remarks.
+    pub fn sweep_text(&self, summary: &Summary, details: bool, style: Style) -> String {
+        let (all, mut screen) = (&summary.scenarios, Screen::new(style));
+        let (service, curves) = (ServiceTable::new(all, self), curves(all, self));
+        if details {
+            self.add_details(&mut screen, all, &service);
+        } else if all.len() > FEW && !service.is_comparison {
+            self.add_folders(&mut screen, all);
         } else {
-            self.by_folder(summary, style)
-        };
-        let mut order: Vec<&Tested> = all.iter().collect();
-        for repeated in curves(all, self).iter().filter(|_| !details).flat_map(Curve::repeated_misses) {
-            order.retain(|tested| !std::ptr::eq(*tested, repeated));
+            self.add_results(&mut screen, all, &service, &curves);
         }
-        order.compact_sort_by_key(|scenario| std::cmp::Reverse(scenario.outcome.exit()));
-        let blocks =
-            order.into_iter().flat_map(|scenario| failure::blocks(scenario, all.len() == 1, style).into_iter().rev());
-        let parts = blocks.map(Block::text).chain(tables).chain([result]);
-        parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+        let is_in_limit = |tested: &Tested| !details && curves.iter().any(|curve| curve.explains(tested));
+        let shown = Vec::from_iter(all.iter().filter(|tested| !is_in_limit(tested)));
+        screen.findings(limits::block(&curves, style));
+        failure::add_findings(&mut screen, &shown, &failure::violations(&shown, all.len() == 1), details);
+        screen.with_verdict(summary.exit(), &verdict::of_sweep(summary))
+    }
+
+    /// Returns for each scenario whether the text of `run` shows its violations in a block.
+    pub fn shows_violations(&self, scenarios: &[Tested]) -> Vec<bool> {
+        let curves = curves(scenarios, self);
+        scenarios.iter().map(|tested| !curves.iter().any(|curve| curve.explains(tested))).collect()
     }
 
     /// Returns the default table. If no scenario has figures, it counts their work instead.
@@ -49,41 +53,57 @@ impl Checklist {
         first_screen::results(scenarios, self, style).unwrap_or_else(|| overview(scenarios, style))
     }
 
-    /// Returns the tables with a line for each scenario, and the result.
-    fn by_scenario(&self, summary: &Summary, with_counters: bool, style: Style) -> (Vec<String>, String) {
-        let scenarios = &summary.scenarios;
-        let service = ServiceTable::new(scenarios, self);
-        let mut head = Vec::from_iter(with_counters.then(|| overview(scenarios, style)));
-        // Selected columns follow the usual table, unless they describe the only scenario.
-        let is_alone = service.is_selected && scenarios.len() == 1;
-        head.extend((!with_counters && !service.is_comparison && !is_alone).then(|| self.results(scenarios, style)));
-        head.extend((with_counters || service.is_comparison || service.is_selected).then(|| service.text(style)));
-        let curves = curves(scenarios, self);
-        head.push(plots(charts(&service, &curves), service.is_selected, style));
-        head.extend(with_counters.then(|| coverage(scenarios, style)));
-        head.extend(scenarios.iter().filter_map(|tested| {
+    /// Adds the figures of a few scenarios or of a comparison, and what their passes leave open.
+    fn add_results(&self, screen: &mut Screen, all: &[Tested], service: &ServiceTable<'_>, curves: &[Curve<'_>]) {
+        let style = screen.style();
+        // The figures of a failing run describe only a part of it.
+        let has_failed = matches!(all, [only] if !only.violations.is_empty() && !only.misses_only_bounds());
+        let is_about_figures = service.is_comparison || service.is_selected;
+        if !has_failed && !service.is_comparison && !(service.is_selected && all.len() == 1) {
+            screen.data(self.results(all, style));
+        }
+        // The rows of the compact table are the legend of the plot.
+        let pivot = pivot::table(service, curves, style);
+        screen.data(plots(charts(service, curves), service.is_selected, pivot.is_none(), style));
+        if is_about_figures {
+            screen.data(pivot.unwrap_or_else(|| service.text(style)));
+        }
+        screen.data(self.statistics_text(all, style));
+        screen.data(properties(all, style));
+        let notes = if has_failed && !is_about_figures { String::new() } else { service.note_lines(style) };
+        screen.data(notes + &self.remarks(all, service, false, style));
+    }
+
+    fn add_details(&self, screen: &mut Screen, all: &[Tested], service: &ServiceTable<'_>) {
+        let style = screen.style();
+        screen.data(overview(all, style));
+        screen.data(service.text(style));
+        screen.data(plots(charts(service, &curves(all, self)), service.is_selected, true, style));
+        screen.data(coverage(all, style));
+        screen.data(self.statistics_text(all, style));
+        screen.data(properties(all, style));
+        let outages = if service.is_comparison { String::new() } else { evidence::outages(all, self, style) };
+        let tested = evidence::tested(all.iter().map(|tested| &tested.coverage), style);
+        screen.data(service.footer(style) + &outages + &tested + &self.remarks(all, service, true, style));
+    }
+
+    fn statistics_text(&self, scenarios: &[Tested], style: Style) -> String {
+        let tables = scenarios.iter().filter_map(|tested| {
             let name = (scenarios.len() > 1).then(|| ("scenario", tested.name.clone()));
             let row = |(label, text): (&str, String)| vec![faint(label.to_owned()), plain(text)];
             Some(table(&name.into_iter().chain(self.statistics(tested)?.lines()).map(row).collect::<Vec<_>>(), style))
-        }));
-        head.push(properties(scenarios, style));
-        let (evidence, unchecked) = if service.is_comparison {
-            let gaps = service.remarks(&|row| self.gaps(row.tested));
-            (
-                service.evidence(style),
-                gaps.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style)).collect(),
-            )
-        } else {
-            let outages = match with_counters || scenarios.len() == 1 {
-                true => super::evidence::outages(scenarios, self, style),
-                false => String::new(),
-            };
-            (outages + &super::evidence::of_sweep(scenarios, style), gaps(scenarios, self, style))
-        };
-        head.push(service.footer(style) + &evidence + &unchecked);
-        let (tint, sentence) = sentence(summary);
-        let limit = |text: &String| labelled(Tint::Strong, "limit", text, style);
-        (head, String::from_iter(limits::sentences(&curves).iter().map(limit)) + &style.paint(tint, &sentence) + "\n")
+        });
+        Vec::from_iter(tables).join("\n")
+    }
+
+    /// Returns what the scenarios have not tested. The rows of a comparison share most of that.
+    fn remarks(&self, all: &[Tested], service: &ServiceTable<'_>, details: bool, style: Style) -> String {
+        if !service.is_comparison {
+            return evidence::of_sweep(all, details, style) + &gaps(all, self, style);
+        }
+        let unchecked = service.remarks(&|row| self.gaps(row.tested));
+        let unchecked = unchecked.iter().map(|gap| labelled(Tint::Doubtful, "not tested", gap, style));
+        service.evidence(details, style) + &String::from_iter(unchecked)
     }
 }
 
@@ -98,26 +118,10 @@ pub(crate) fn gaps(scenarios: &[Tested], checklist: &Checklist, style: Style) ->
     for tested in scenarios {
         let place = if scenarios.len() > 1 { format!("in {}: ", tested.name) } else { String::new() };
         for gap in checklist.gaps(tested) {
-            let line = wrapped(format!("{place}{gap}").split(' ').map(str::to_owned), 13, line_width(WIDTH));
-            text += &format!("{}   {line}\n", style.paint(Tint::Doubtful, "not tested"));
+            text += &labelled(Tint::Doubtful, "not tested", &format!("{place}{gap}"), style);
         }
     }
     text
-}
-
-/// The end of a sentence that counts the seeds which no good result reveals. It may be empty.
-pub(crate) fn uncounted<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> String {
-    let (mut exceeded, mut untested) = (0, 0);
-    for tested in scenarios {
-        let is_hidden = tested.outcome != Outcome::AssumptionExceeded;
-        exceeded += tested.exceeded.as_ref().filter(|_| is_hidden).map_or(0, |notice| notice.seeds);
-        untested += if tested.outcome.is_good() { tested.coverage.evidence.nothing_tested } else { 0 };
-    }
-    let parts = [("assumption exceeded", exceeded), ("nothing tested", untested)].into_iter();
-    parts
-        .filter(|(_, seeds)| *seeds > 0)
-        .map(|(what, seeds)| format!("; {what} in {}", counted(seeds, "seed")))
-        .collect()
 }
 
 /// The table's columns.
@@ -191,31 +195,4 @@ pub(crate) fn coverage(scenarios: &[Tested], style: Style) -> String {
     let met = met.into_iter().map(|(name, number)| format!("{name} {}", grouped(number))).collect();
     let never = never.into_iter().map(|(name, _)| name.to_owned()).collect();
     kinds + &line("coverage", met) + &line("not hit ", never)
-}
-
-/// The result in one sentence.
-pub(crate) fn sentence(summary: &Summary) -> (Tint, String) {
-    let (tint, text) = outcome_sentence(summary);
-    (tint, text + &uncounted(&summary.scenarios))
-}
-
-fn outcome_sentence(summary: &Summary) -> (Tint, String) {
-    let all = summary.scenarios.len() as u64;
-    let good = summary.scenarios.iter().filter(|scenario| scenario.outcome.is_good()).count() as u64;
-    let scenarios = counted(all, "scenario");
-    if summary.interrupted {
-        let wanted = summary.scenarios.iter().map(Tested::seeds_wanted).sum();
-        let ran = summary.scenarios.iter().map(|scenario| scenario.seeds.ran).sum();
-        return (Tint::Doubtful, format!("interrupted: {} of {} seeds were run", grouped(ran), grouped(wanted)));
-    }
-    match all {
-        0 => (Tint::Doubtful, "no scenario ran".to_owned()),
-        1 if good == 1 => (Tint::Good, "as expected".to_owned()),
-        1 => {
-            let Cell { text, tint } = result_lines(&summary.scenarios[0], false).swap_remove(0);
-            (tint, format!("not as expected: {text}"))
-        }
-        _ if good == all => (Tint::Good, format!("all {scenarios} as expected")),
-        _ => (Tint::Bad, format!("{} of {scenarios} not as expected", grouped(all - good))),
-    }
 }

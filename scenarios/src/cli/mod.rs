@@ -38,8 +38,7 @@ pub(crate) struct Look {
 /// Level of detail in text for people.
 #[derive(Args, Debug)]
 pub(crate) struct Details {
-    /// Print the counters of faults and coverage, and a line for each scenario even if there are
-    /// many
+    /// Print all figures, counters and remarks, and a line for each scenario even if there are many
     #[arg(long)]
     pub(crate) details: bool,
 }

@@ -13,8 +13,8 @@ use shaketable_sim::base::time::Span;
 use super::{elapsed, refuse};
 use crate::cases::case_format;
 use crate::ci::{FreshSeeds, Options, ci as examine};
-use crate::cli::Look;
 use crate::cli::number::{number, number_in};
+use crate::cli::{Details, Look};
 use crate::execution::parallel::threads;
 use crate::guard::{self, interrupt};
 use crate::input::selection::ComposeOptions;
@@ -83,6 +83,9 @@ pub(crate) struct CiArgs {
     pub(crate) out: PathBuf,
 
     #[command(flatten)]
+    pub(crate) details: Details,
+
+    #[command(flatten)]
     pub(crate) report: Report,
 
     #[command(flatten)]
@@ -129,6 +132,7 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
     if let Some(fresh) = &mut done.fresh {
         cases.draw(fresh.scenarios.iter_mut().map(|examined| &mut examined.tested));
     }
+    cases.draw_regressions(&mut done.regressions);
     let pace = pace();
     for trouble in &cases.troubles {
         tell(&format!("warning: {trouble}\n"));
@@ -137,7 +141,7 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
     let written = try_each(&files, |file| file.write(&(file.text)(&done, &checklist, pace)))
         & args.report.write(|| done.document(&checklist, Some(pace)));
     let exit = if written { done.exit() } else { done.exit().or(Exit::Usage) };
-    print(&printed(args.format, &done, &checklist, look, exit))?;
+    print(&printed(args, &done, &checklist, look, exit))?;
     Ok(exit)
 }
 
@@ -150,14 +154,14 @@ fn default_format() -> CiFormat {
     }
 }
 
-fn printed(format: CiFormat, done: &Ci, checklist: &Checklist, look: &Look, exit: Exit) -> String {
-    let style = stdout_style(look.color);
-    match format {
-        CiFormat::Human => checklist.ci_human(done, style),
+fn printed(args: &CiArgs, done: &Ci, checklist: &Checklist, look: &Look, exit: Exit) -> String {
+    let (details, style) = (args.details.details, stdout_style(look.color));
+    match args.format {
+        CiFormat::Human => checklist.ci_human(done, details, style),
         CiFormat::Junit => checklist.ci_junit(done),
         CiFormat::Json => super::json_text(checklist.ci_json(done), exit),
         // GitHub takes the annotations out of the log. People read the rest.
-        CiFormat::Github => checklist.ci_github_log(done, style),
+        CiFormat::Github => checklist.ci_github_log(done, details, style),
     }
 }
 

@@ -75,7 +75,7 @@ fn report(
     let written = file.write(|| summary.document(checklist, pace, Some(&collector.sweep(summary, parts))));
     let exit = if written { exit } else { exit.or(Exit::Usage) };
     print(&match format {
-        Format::Human => checklist.failures_first(summary, details.details, stdout_style(look.color)),
+        Format::Human => checklist.sweep_text(summary, details.details, stdout_style(look.color)),
         Format::Json => json_text(checklist.json(summary), exit),
     })?;
     Ok(exit)

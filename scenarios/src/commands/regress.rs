@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
-use shaketable_reports::{Ci, Exit, Faithful, Kept, Style, kept_json, kept_text};
+use shaketable_reports::{Ci, Exit, Faithful, Kept, Style, command, kept_json, kept_text};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::Verdict;
 use shaketable_verdicts::fix::MAX_RUNS;
@@ -24,6 +24,7 @@ use crate::guard::interrupt;
 use crate::input::overrides::Override;
 use crate::input::project::REGRESSIONS;
 use crate::output::junit::Junit;
+use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
 use crate::scenario::checks::checklist;
@@ -218,7 +219,7 @@ pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Resul
         }
         Regress::List { paths, format } => read(paths).map(|cases| list(&cases, *format, look)),
         Regress::Run { paths, jobs, junit, format, .. } => {
-            read(paths).map(|cases| replay(&cases, threads(*jobs), junit, *format, look))
+            read(paths).map(|cases| replay(&cases, (threads(*jobs), tables), junit, *format, look))
         }
         Regress::Refresh { paths, accept, scenario, test, measurement, format, .. } => {
             let cases =
@@ -257,10 +258,19 @@ fn list(cases: &[Scenario], format: Format, look: &Look) -> io::Result<Exit> {
     Ok(Exit::Pass)
 }
 
-fn replay(cases: &[Scenario], threads: NonZeroUsize, junit: &Junit, format: Format, look: &Look) -> io::Result<Exit> {
+fn replay(
+    cases: &[Scenario],
+    (threads, tables): (NonZeroUsize, &Tables),
+    junit: &Junit,
+    format: Format,
+    look: &Look,
+) -> io::Result<Exit> {
     let checklist = checklist(cases);
     let cases: Vec<&Scenario> = cases.iter().collect();
-    let done = replay_all(&cases, threads, interrupt::handle(), |_| {});
+    let mut done = replay_all(&cases, threads, interrupt::handle(), |_| {});
+    let mut pages = Cases::new(Path::new(OUT), render, *tables);
+    pages.draw_regressions(&mut done);
+    super::warn(&pages);
     print(&match format {
         Format::Human => checklist.regressions(&done, stdout_style(look.color)),
         Format::Json => format!("{:#}\n", checklist.regressions_json(&done)),
@@ -294,7 +304,10 @@ fn read_case(path: &Path, which: &Which, tables: &Tables, color: bool) -> Result
 
 fn report_addition(added: Result<Added, String>, name: Option<&str>, format: Format) -> io::Result<Exit> {
     let (text, path, is_new) = match added {
-        Ok(Added::New(path)) => (format!("added {}\n", path.display()), path, true),
+        Ok(Added::New(path)) => {
+            let accept = command(&format!("regress refresh --accept fixed {}", quoted(&path)));
+            (format!("added {}\n  next     after a fix, accept it: {accept}\n", path.display()), path, true)
+        }
         Ok(Added::Known(path)) => {
             let unused = name.map_or(String::new(), |name| format!("; it was not added again as {name}"));
             (format!("an identical regression case already exists: {}{unused}\n", path.display()), path, false)

@@ -8,12 +8,11 @@ use clap::Args;
 use serde_json::{Value, json};
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
-use shaketable_reports::columns::wrap;
 use shaketable_reports::recording::Recording;
 use shaketable_reports::{
-    BEYOND_ASSUMPTIONS, Evidence, Exit, Judgement, Replayed, RunSummary, Side, Style, Tested, Tint, Verdicts,
-    brief_replay, causal_slice, command, counted, explanation_json, not_checked, outcomes_junit, replay_heading,
-    replayed, replayed_json, run_verdict, states, suspects_json,
+    BEYOND_ASSUMPTIONS, Case, Evidence, Exit, Judgement, Next, ReplayReport, Replayed, RunSummary, Side, Style, Tested,
+    Verdicts, command, counted, explanation_json, not_checked, outcomes_junit, replayed_json, run_verdict,
+    suspects_json, what_held,
 };
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::CheckKind;
@@ -40,14 +39,13 @@ use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_atomic;
 use crate::output::junit::Junit;
 use crate::output::shell::quoted;
-use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
+use crate::output::terminal::{print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};
-use crate::programs::keys::PROGRAM;
 use crate::runtime::cause::Cause;
 use crate::runtime::story;
 use crate::scenario::Scenario;
 use crate::scenario::checks::results_json;
-use crate::scenario::files::read;
+use crate::scenario::files::{is_regression_case, read};
 use crate::scenario::origin::{CaseSettings, note_stored_copies};
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
@@ -189,7 +187,21 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let judged = judged(&scenario, &run, tables).filter(|_| result.wavering.is_none());
     let (passed, untested) =
         (judged.clone().filter(|it| it.outcome.is_good()), judged.filter(|it| !it.outcome.is_good()));
-    let report = |style| logged_panics(&run, style) + &replayed(&result, untested.as_ref(), &summary, args.full, style);
+    let omissions = passed.iter().flat_map(|tested| Evidence(&tested.coverage).omissions_of_run());
+    let untested_parts = gaps(&scenario, &run).into_iter().chain(omissions).map(|gap| ("not tested", gap));
+    let violation = if let Verdict::Violation(violation) = &run.verdict { Some(violation) } else { None };
+    let lead = violation.filter(|_| scenario.protocol.hosted && told).map(|it| story::beginning(&it.story));
+    let screen = ReplayReport {
+        replayed: &result,
+        recording: told.then_some(recording),
+        summary: &summary,
+        lead_lines: lead.map(<[String]>::len),
+        untested: untested.as_ref(),
+        held: what_held(&[&run.coverage]),
+        remarks: untested_parts.chain(logged_panics(&run)).collect(),
+        next: next_step(&scenario, &result, recording),
+        is_full: args.full,
+    };
     let mut exit = untested.as_ref().map_or(result.exit(), |tested| tested.outcome.exit());
     if let Some(digest) = traced_digest.filter(|digest| *digest != format!("{:016x}", run.digest))
         && !run.coverage.evidence.host_limit
@@ -207,7 +219,8 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             _ if untested.is_some() => NOTHING_TESTED.to_owned(),
             _ => result.verdict.to_string(),
         };
-        (format!("{} with seed {seed}", result.scenario), exit, format!("{heading}\n{}", report(Style::Plain)))
+        let report = ReplayReport { recording: None, lead_lines: None, ..screen.clone() }.text(Style::Plain);
+        (format!("{} with seed {seed}", result.scenario), exit, format!("{heading}\n{report}"))
     };
     let exit = args.junit.write(exit, &|| outcomes_junit("replay", &[test()]));
     let json = || {
@@ -246,39 +259,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         json
     };
     if to_stdout {
-        tell(&args.format.select(&report(stderr_style(look.color)), json()));
-    } else if told
-        && !args.full
-        && !scenario.protocol.hosted
-        && let Some(text) = brief_replay(&result, recording, columns(None), stdout_style(look.color))
-    {
-        print(&text)?;
+        tell(&args.format.select(&screen.text(stderr_style(look.color)), json()));
     } else {
-        let style = stdout_style(look.color);
-        let picture = told.then(|| {
-            let picture = causal_slice(recording, columns(None), style);
-            let shown = recording.violation().and_then(|violation| violation.event);
-            let states = shown.map(|event| states(recording, event, columns(None), style)).unwrap_or_default();
-            [picture, states].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect::<String>()
-        });
-        let label = style.paint(Tint::Doubtful, "not tested");
-        let omissions = passed.iter().flat_map(|tested| Evidence(&tested.coverage).omissions_of_run());
-        let gaps = gaps(&scenario, &run).into_iter().chain(omissions);
-        let gaps = String::from_iter(gaps.map(|gap| {
-            format!("{label}   {}\n", wrap(&gap, columns(None).saturating_sub(13)).join(&format!("\n{:13}", "")))
-        }));
-        // The diagram and the logs can have hundreds of lines.
-        let heading = match &run.verdict {
-            Verdict::Violation(violation) if picture.is_some() && scenario.protocol.name != PROGRAM => {
-                replay_heading(&violation.signature(), &violation.story[..violation.story.len().min(1)], &[], style)
-            }
-            Verdict::Violation(violation) if picture.is_some() => {
-                replay_heading(&violation.signature(), story::beginning(&violation.story), &result.faults, style)
-            }
-            _ => String::new(),
-        };
-        let text = format!("{heading}{}{gaps}{}", picture.unwrap_or_default(), report(style));
-        print(&args.format.select(&text, json()))?;
+        print(&args.format.select(&screen.text(stdout_style(look.color)), json()))?;
     }
     if matches!(run.verdict, Verdict::AssumptionExceeded(_)) && !look.quiet && !args.format.is_json() {
         tell(&format!("help: {BEYOND_ASSUMPTIONS}\n"));
@@ -400,13 +383,32 @@ fn seed_outcome(replayed: &Replayed, is_untested: bool) -> &'static str {
     }
 }
 
-/// Returns a line for each panic that a program has logged, which no verdict shows.
-fn logged_panics(run: &Run<AnyService>, style: Style) -> String {
-    let label = style.paint(Tint::Doubtful, RemarkClass::Advice.name());
-    let panics = Remark::all(RemarkClass::Advice, &run.coverage)
-        .into_iter()
-        .filter(|remark| remark.kind == RemarkKind::TaskPanic);
-    panics.map(|Remark { reason, remedy, .. }| format!("{label}       {reason}; {remedy}\n")).collect()
+/// Returns a remark for each panic that a program has logged, which no verdict shows.
+fn logged_panics(run: &Run<AnyService>) -> impl Iterator<Item = (&'static str, String)> {
+    let advice = Remark::all(RemarkClass::Advice, &run.coverage).into_iter();
+    let panics = advice.filter(|remark| remark.kind == RemarkKind::TaskPanic);
+    panics.map(|Remark { class, reason, remedy, .. }| (class.name(), format!("{reason}; {remedy}")))
+}
+
+/// Returns the step after a replay. A failure is shrunk, kept as a test, and at last fixed.
+fn next_step(scenario: &Scenario, result: &Replayed, recording: &Recording) -> Option<Next> {
+    let file = Selection::of(&scenario.path).arguments();
+    let is_regression_case = is_regression_case(&scenario.text);
+    let Verdict::Violation(violation) = &result.verdict else {
+        return Case::new(result.clone(), file).acceptance().filter(|_| is_regression_case);
+    };
+    let (purpose, command) = match &recording.shrink {
+        // Only the scenario has this expectation, and no case of it.
+        _ if violation.check == CheckKind::Sequence => return None,
+        _ if is_regression_case => ("after a fix, check it", command(&format!("regress run {file}"))),
+        Some(shrink) => ("shorten it", shrink.clone()),
+        None if result.recorded.is_some() => ("keep it as a test", command(&format!("regress add {file}"))),
+        None => {
+            let seed = format!("--seed {}{}", result.seed, scenario.strategy.option());
+            ("keep it as a test", command(&format!("regress add {file} {seed}")))
+        }
+    };
+    Some(Next { purpose, command })
 }
 
 /// Lists the properties that a passing run has not checked.

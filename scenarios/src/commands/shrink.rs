@@ -113,9 +113,7 @@ pub(super) fn shrink(args: &Shrink, look: &Look, tables: &Tables) -> io::Result<
     };
     let page = write_page(&report, tables);
     let text = |style| match args.format {
-        Format::Human => {
-            shrunk_text(&report, style) + &page.as_ref().map(|page| format!("page:      {page}\n")).unwrap_or_default()
-        }
+        Format::Human => shrunk_text(&report, page.as_deref(), style),
         Format::Json => {
             let mut json = shrunk_json(&report);
             json["page"] = page.clone().into();

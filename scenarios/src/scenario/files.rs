@@ -207,7 +207,7 @@ fn is_output(file: &Path, named: &Path) -> bool {
 }
 
 /// Returns whether `regress add` has written a case.
-fn is_regression_case(text: &str) -> bool {
+pub(crate) fn is_regression_case(text: &str) -> bool {
     raw::read(text).is_ok_and(|root| root.get("recorded").is_some_and(|recorded| recorded.get("location").is_some()))
 }
 

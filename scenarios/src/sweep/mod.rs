@@ -23,6 +23,7 @@ use shaketable_reports::{Checklist, Configuration, ServiceFigures, Side, Summary
 use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::Verdict;
+use shaketable_sim::plan::bound::BOUNDS;
 use shaketable_sim::plan::bound::Bound;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
@@ -286,15 +287,17 @@ pub(crate) fn count(
     }
 }
 
-/// Describes the first failure of a scenario, while its sweep continues.
-fn announcement(scenario: &Scenario, trial: &Trial) -> String {
+/// Describes the first failure of a scenario, while its sweep continues. A missed bound is no news
+/// before all figures are known.
+fn announcement(scenario: &Scenario, trial: &Trial) -> Option<String> {
     let (side, attempt) = match &trial.right {
         Some(right) if trial.own.deterministic => (Side::Reference, right),
         _ => (Side::Own, &trial.own),
     };
     let what =
         attempt.failure().filter(|_| attempt.deterministic).map_or("nondeterminism".to_owned(), |it| it.signature);
-    format!("found: {what}\n  {}\n", from_seed(&scenario.path, scenario.strategy, side, attempt.run.seed.0))
+    let replay = from_seed(&scenario.path, scenario.strategy, side, attempt.run.seed.0);
+    BOUNDS.iter().all(|(_, signature)| *signature != what).then(|| format!("found: {what}\n  {replay}\n"))
 }
 
 /// Returns `None` if a snapshot may have changed a result. `recalls` continues from the journal.
@@ -349,7 +352,7 @@ fn count_once(
                 unlimited(audit.take(Runner::UNLIMITED, lane, tasks[lane].scenario, &mut trial.own));
                 let flow = tallies[lane].take(&trial, cases);
                 if !was_failing && tallies[lane].is_failing() {
-                    done.first_failure = Some(announcement(tasks[lane].scenario, &trial));
+                    done.first_failure = announcement(tasks[lane].scenario, &trial);
                 }
                 if tasks[lane].fails_fast && tallies[lane].is_failing() {
                     last_seed = seed;

@@ -106,6 +106,6 @@ fn found(met: ViolationGroup, terms: &Terms, cases: &mut Cases) -> Found {
         }
     };
     cases.remember((&terms.name, terms.strategy), met.side, &met.signature);
-    let example = Example { seed, digest, at, events, story, subject, faults, reproduce, page: None };
+    let example = Example { seed, digest, at, events, story, subject, faults, reproduce, page: None, synopsis: None };
     Found { signature: met.signature, side: met.side, seeds: met.seeds, example }
 }

@@ -88,9 +88,7 @@ fn violations_are_counted_by_signature_and_the_cheapest_is_shown_and_saved() {
     assert_eq!(folder.files(), ["fake-invariant-order-11.toml", "fake-invariant-safety-10.toml"]);
     let case = folder.0.join("fake-invariant-safety-10.toml");
     assert_eq!(tested.violations[0].example.reproduce, format!("shaketable replay {}", case.display()));
-    assert!(
-        Checklist::default().failures_first(&summary, true, Style::Plain).contains("fake-invariant-order-11.toml\n")
-    );
+    assert!(Checklist::default().sweep_text(&summary, true, Style::Plain).contains("fake-invariant-order-11.toml\n"));
 }
 
 #[test]

@@ -130,11 +130,9 @@ pub(crate) fn shell(directory: &Path, script: &str) -> String {
 /// Replaces the line numbers in the sources of an explanation, which any edit of a protocol moves.
 pub(crate) fn without_line_numbers(text: &str) -> String {
     let replace = |line: &str| {
-        let Some((step, sources)) = line.split_once("@ ").filter(|(_, rest)| rest.contains(".rs:")) else {
-            return line.to_owned();
-        };
+        let Some((step, sources)) = line.split_once(".rs:") else { return line.to_owned() };
         let parts = sources.split(':').map(|part| part.trim_start_matches(|letter: char| letter.is_ascii_digit()));
-        format!("{step}@ {}", Vec::from_iter(parts).join(":LINE"))
+        format!("{step}.rs:LINE{}", Vec::from_iter(parts).join(":LINE"))
     };
     text.split_inclusive('\n').map(replace).collect()
 }

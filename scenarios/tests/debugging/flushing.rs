@@ -65,7 +65,7 @@ fn project(name: &str, clients: &str) -> Project {
 pub(super) fn a_store_that_serves_only_reads_has_not_recovered() {
     for clients in ["reads = 90\ngive-up = '600ms'", "on-rejection = 'give-up'"] {
         let output = project("read-only", clients).with("VARIANT", "read-only").run("run scenarios/it.toml --seed 0");
-        has_all(&output.stdout, &["violated: liveness/service", "no write has succeeded"]);
+        has_all(&output.stdout, &["  liveness/service", "no write has succeeded"]);
     }
 }
 

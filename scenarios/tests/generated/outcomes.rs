@@ -55,6 +55,7 @@ fn of_junit(text: &str) -> Tally {
 /// Checks the result column. It omits the number if all seeds agree, and the passes of a failure.
 fn assert_text(text: &str, tally: &Tally) {
     let table = text.split("\n\n").find(|part| part.starts_with("scenario ")).expect("a table");
+    let table = table.replace("missed a bound", "violated");
     let cells = Vec::from_iter(table.lines().skip(1).filter_map(|line| line.rsplit("   ").next()));
     for (outcome, seeds) in tally {
         let word = outcome.replace("passed", "pass").replace('-', " ");
@@ -90,7 +91,7 @@ fn a_sweep_counts_the_results_of_its_replays_sampled() {
     let tallies = in_parallel(count, |index| {
         let directory = folder(&format!("outcomes-{index}"));
         file(&directory, "s.toml", &varied(first + index as u64));
-        let (code, text) = output(&directory, "run s.toml --jobs 1 --junit run.xml");
+        let (code, text) = output(&directory, "run s.toml --jobs 1 --junit run.xml --details");
         if code == Some(2) {
             return Tally::new(); // The protocol refuses the added fault.
         }

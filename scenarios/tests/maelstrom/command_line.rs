@@ -102,7 +102,7 @@ fn each_consistency_model_is_checked() {
     assert_ends(&project.run(&format!("{options} --consistency-models read-committed")), PASS, &[]);
     assert_ends(&project.run(options), VIOLATION, &["isolation/G-single"]);
     let both = project.run(&format!("{options} --consistency-models read-committed,strict-serializable"));
-    assert_ends(&both, VIOLATION, &["1 of 2 scenarios not as expected"]);
+    assert_ends(&both, VIOLATION, &["1 of 2 scenarios did not pass"]);
 }
 
 #[test]

@@ -31,7 +31,8 @@ fn is_console(block: &Block<'_>) -> bool {
 fn run(line: &str, directory: &Path) -> Result<Option<String>, String> {
     let Some(words) = split(line).into_iter().find(|words| words[0] == "shaketable") else { return Ok(None) };
     let arguments = arguments(&words).expect("a command of the program");
-    let output = command_as_typed(&arguments).current_dir(directory).output().expect("the program runs");
+    let output =
+        command_as_typed(&arguments).env("COLUMNS", "100").current_dir(directory).output().expect("the program runs");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     let is_expected = match line.split_once("# exits with ") {
         Some((_, code)) => output.status.code() == Some(code.parse().expect("an exit code")),

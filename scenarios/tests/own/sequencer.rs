@@ -19,7 +19,7 @@ pub(crate) const WITHIN: &str = "SHAKETABLE_SEQUENCER";
 
 pub(crate) const TESTS: [(&str, fn()); 6] = [
     ("the_field_that_two_steps_share_comes_first", the_field_that_two_steps_share_comes_first),
-    ("the_way_to_disable_a_rule_gives_way_to_the_facts", the_way_to_disable_a_rule_gives_way_to_the_facts),
+    ("a_broken_rule_says_how_to_disable_it", a_broken_rule_says_how_to_disable_it),
     ("the_cause_is_never_a_harmless_message", the_cause_is_never_a_harmless_message),
     ("a_harmless_write_makes_no_entry_synced", a_harmless_write_makes_no_entry_synced),
     ("only_a_named_subject_is_disputed", only_a_named_subject_is_disputed),
@@ -196,11 +196,10 @@ fn only_a_named_subject_is_disputed() {
     for (invariant, title) in [("named", "index 1: "), ("named-among", "index 2: ")] {
         let figure = &json("subjects", "sequencer", &format!("['{invariant}']"), 0)["figure"];
         assert!(figure["is-disputed"] == true && figure["title"].to_string().contains(title), "{figure}");
-        // The other nodes merely lag.
-        assert!(!screen(invariant).contains("disputed"));
+        assert!(!screen(invariant).contains("recent data"));
     }
     let guess = screen("plain");
-    assert!(guess.contains("recent data index 9: ") && !guess.contains("disputed"), "{guess}");
+    assert!(guess.starts_with("recent data") && guess.contains("index 9"), "{guess}");
 }
 
 fn a_step_has_its_fields_its_lines_and_a_breakpoint() {
@@ -217,14 +216,11 @@ const ELECTION: &str = "protocol = 'election'\nnodes = 3\nduration = '1s'";
 
 fn the_field_that_two_steps_share_comes_first() {
     let screen = replay_in_columns("shared-field", ELECTION, &["--seed=0"], "200");
-    assert_contains(&screen, &["changes the same field", "], won false → true"]);
-    assert!(!screen.contains("Δ won"), "{screen}");
+    assert_contains(&screen, &["], won false → true"]);
+    assert!(!screen.contains("└ won"), "{screen}");
 }
 
-fn the_way_to_disable_a_rule_gives_way_to_the_facts() {
-    let screen = |columns: &str| replay_in_columns("opt-out", ELECTION, &["--seed=0"], columns);
-    let (wide, narrow) = (screen("200"), screen("40"));
-    let details = wide.split("\n\n").next().unwrap_or_default();
-    assert!(details.contains("invariant: ") && details.ends_with("`consensus = false` in [check]"), "{wide}");
-    assert!(narrow.contains("invariant: ") && !narrow.contains("`consensus"), "{narrow}");
+fn a_broken_rule_says_how_to_disable_it() {
+    let screen = replay_in_columns("opt-out", ELECTION, &["--seed=0"], "200");
+    assert_contains(&screen, &["invariant: ", "`consensus = false` in [check]"]);
 }

@@ -21,7 +21,7 @@ const ONE_NODE: &str = "protocol = 'program'\nnodes = 1\nduration = '3s'\nseeds 
 #[track_caller]
 fn assert_violates(project: &Project, scenario: &str, signature: &str) {
     let report = project.run(scenario, 1);
-    assert_has(&report, &[&format!("violated: {signature}")]);
+    assert_has(&report, &[&format!("check {signature}")]);
     let case = report.split_whitespace().skip_while(|word| *word != "replay").nth(1).expect("a saved case");
     assert_has(&project.expect(&["replay", case], 1), &["exactly as recorded"]);
 }
@@ -44,7 +44,7 @@ fn servers_with_a_client_program() {
     };
     let path = file(&project.0, "kept.toml", &scenario("keep-unsynced"));
     let table = project.expect(&["run", &path, "--set=program.env.LEVEL=1,2"], 0);
-    assert_has(&table, &["LEVEL succeeded", "all 2 scenarios as expected"]);
+    assert_has(&table, &["LEVEL succeeded", "runs of 2 scenarios:"]);
     assert_violates(&project, &scenario("lose-unsynced"), "linearizability/");
 }
 
@@ -85,7 +85,7 @@ fn a_test_suite() {
     file(&project.0, "compose.yaml", "services:\n  store: {image: app, command: /suite store, ports: ['16379:6379']}");
     let test = ["test", "--from=0", "--duration=2s", "--fail-fast", "--", "./suite", "test"];
     project.expect(&test, 0);
-    assert_has(&project.expect(&[&test[..], &["resends"]].concat(), 1), &["found: command/suite"]);
+    assert_has(&project.expect(&[&test[..], &["resends"]].concat(), 1), &["check command/suite"]);
 }
 
 fn a_maelstrom_node() {

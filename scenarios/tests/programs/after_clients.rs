@@ -45,14 +45,14 @@ fn after_follows_the_clients() {
     let passed = project.run(&with("after = \"sh -c 'test {hosts} = $HOST'\"\nenv = { HOST = 'n1' }"), 0);
     assert_has(&passed, &["held command 1 0 command/after"]);
     let failed = project.run(&with("after = \"sh -c 'sleep 5; echo they differ; exit 1'\""), 1);
-    assert_has(&failed, &["violated: command/after", "they differ"]);
+    assert_has(&failed, &["check command/after", "they differ"]);
     assert_has(&project.run(&with("after = 'sleep 9999'\nwithin = '5s'"), 1), &["did not end within 5s"]);
     assert_has(&project.run(&with("after = 'sleep 9999'"), 3), &["set `within` in [program.test]"]);
     assert_has(&project.run(&with("during = 'true'"), 2), &["only `after` can follow the clients"]);
     assert_has(&project.run(&with("within = '5s'"), 2), &["missing key `after`"]);
     // The history is still checked.
     let crash = "after = 'true'\n[[fault]]\ncrash = { node = 'n1', at = '500ms', for = '10ms' }";
-    assert_has(&project.run(&with(crash), 1), &["violated: linearizability"]);
+    assert_has(&project.run(&with(crash), 1), &["check linearizability"]);
 }
 
 #[test]

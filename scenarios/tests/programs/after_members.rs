@@ -118,7 +118,7 @@ fn after_and_its_time_limit_start_at_the_end_of_a_membership_change() {
 #[test]
 fn after_does_not_wait_forever_for_a_membership_change() {
     let stuck = "membership = { add = 'true', remove = 'sleep 9999' }\n".to_owned() + &reconfigure("not(n3)", "500ms");
-    assert_has(&run("stuck", "n1,n2", &stuck, 1), &["violated: liveness/membership-change"]);
+    assert_has(&run("stuck", "n1,n2", &stuck, 1), &["check liveness/membership-change"]);
     // The change need not end if one of its nodes is lost.
     let lost = stuck + &fault("crash = { node = 'n3', at = '1s', permanent = true }");
     assert_has(&run("excused", "n1,n2", &lost, 0), &["held command 1 0 command/after"]);

@@ -145,7 +145,7 @@ fn a_failure_names_the_changed_address_only_if_it_needs_it() {
     for (defect, needs_address) in [("caches", true), ("gives-up", false)] {
         file(&project.0, "s.toml", &scenario("call", defect, &change));
         let report = project.expect(&["hunt", "s.toml", "--strategy=file", "--from=0", "--runs=1", "--out", defect], 1);
-        assert_eq!(report.contains("cause       a changed address"), needs_address, "{report}");
+        assert_eq!(report.contains("  a changed address"), needs_address, "{report}");
         assert_eq!(report.contains("keeps the old address"), needs_address, "{report}");
         project.expect(&["run", "s.toml", "--seeds=0..1", "--report=r.md"], 1);
         let swept = std::fs::read_to_string(project.0.join("r.md")).expect("a report");

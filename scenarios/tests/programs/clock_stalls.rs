@@ -85,7 +85,7 @@ fn a_test_that_only_waits_for_the_clock_gets_advice() {
     let harness = Harness::new("stalled-test");
     harness.app("reporter setup; sleep infinity", TEMPLATES);
     let step = "[[fault]]\nclock-jump = { node = 'app', by = '-2h', at = '2s' }\n";
-    let (advice, violation) = ("stalls after its clock is set back", "violated: command/singleton_driver_a");
+    let (advice, violation) = ("stalls after its clock is set back", "check command/singleton_driver_a");
     // The test ends without a further check, with a shorter deadline, or with damage from the step.
     for (check, code, part) in [("", 0, advice), ("[ $waited -lt 30 ]", 0, advice), ("[ $waited = 0 ]", 1, violation)] {
         harness.command("singleton_driver_a", &format!("{WAIT}\n{check}"));

@@ -145,6 +145,6 @@ fn naming_the_test_service_selects_it() {
         let needed = if keys.contains("db") { "db" } else { "web" };
         // The suite passes, but has no request for a fault to hit.
         let command = format!("test --service=tests --runs=1 -- /steps resolve {needed} connect web");
-        assert_has(&services.write(&all, "").expect(&command, 4), &["1 passing run"]);
+        assert_has(&services.write(&all, "").expect(&command, 4), &["nothing tested in 1 run"]);
     }
 }

@@ -69,7 +69,7 @@ fn a_missing_sync_is_caught_and_the_report_lists_what_was_lost() {
     {
         let report = run(&project, style, "ext4", &[crash("lose-unsynced", r#"at = "800ms""#)], 1);
         for expected in
-            ["violated: linearizability", "a power loss of n1 at 800ms undid", lost, "ext4 with default options"]
+            ["check linearizability", "a power loss of n1 at 800ms undid", lost, "ext4 with default options"]
         {
             assert!(report.contains(expected), "{report}");
         }

@@ -45,7 +45,7 @@ fn only_new_and_regressed_failures_fail_the_gate() {
 
     add(1, "--name=deletes");
     let report = text("--known=scenarios/regressions --junit=junit.xml", 0);
-    assert_has(&report, &["known: command/suite", "scenarios/regressions/deletes.toml", "nothing unexpected found"]);
+    assert_has(&report, &["check command/suite", "scenarios/regressions/deletes.toml", "nothing unexpected found"]);
     assert!(!fs::read_to_string(project.0.join("junit.xml")).unwrap().contains("<failure"));
     text("--report=third.md", 1);
     assert_has(&text("--known=absent", 2), &["cannot read absent"]);

@@ -117,7 +117,7 @@ fn commands_with_equal_names_are_separate_properties() {
     let expected = json!({ "command/main/singleton_driver_a": "held", "command/wide/singleton_driver_a": "violated" });
     assert_eq!(column(&harness.app(IDLE, TEMPLATES).hunt(&["--runs=8"], 1), "result"), expected);
     let wide = "test.template = 'wide'\n";
-    harness.expect(wide, 1, "violated: command/wide/singleton_driver_a");
+    harness.expect(wide, 1, "check command/wide/singleton_driver_a");
     harness.command("../wide/eventually_b", "true");
     for (name, code) in [("", 0), ("wide/", 0), ("main/", 1)] {
         harness.expect(&format!("{wide}[check]\ndisable = 'command/{name}singleton_driver_a'"), code, "");
@@ -130,7 +130,7 @@ fn a_final_command_needs_no_driver_and_follows_the_restarts() {
     harness.command("eventually_a", "[ -e /data/up ]");
     harness.app(&format!("rm -f /data/up; sleep 2; : >/data/up; {IDLE}"), TEMPLATES);
     harness.expect("[[fault]]\nkill = { node = 'app', at = '17s', for = '500ms' }", 0, "1 with final checks");
-    harness.app(IDLE, TEMPLATES).expect("", 1, "violated: command/eventually_a");
+    harness.app(IDLE, TEMPLATES).expect("", 1, "check command/eventually_a");
 }
 
 #[test]
@@ -209,7 +209,7 @@ fn a_store_with_its_own_templates_gets_power_losses_and_final_checks() {
     harness.command("serial_driver_a", "printf x >>/stored && printf x >>/shared/acked; sync /shared/acked; sleep 4");
     file(&harness.0.0, "s.toml", &format!("{SCENARIO}groups.other.faults = []\n[swarm]\nfaults = ['crash']"));
     let report = harness.0.expect(&["hunt", "s.toml", "--runs=2", "--from=0", "--out=unsynced"], 1);
-    assert!(report.contains(&FAILED.replace("violated", "found")), "{report}");
+    assert!(report.contains("  assertion/balance"), "{report}");
     harness.command("serial_driver_a", "sleep 4");
     harness.command("finally_b", "true");
     let alone = harness.app(IDLE, TEMPLATES).hunt(&["--runs=4"], NOTHING_FOUND);

@@ -20,7 +20,7 @@ cp stub.so images/tiny/usr/lib/libvoidstar.so";
 pub(super) const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\n[program]\ncompose = 'compose.yaml'\n";
 pub(super) const KILL: &str = "[[fault]]\nkill = { node = 'app', at = '2s', for = '1s' }\n";
 pub(super) const TEMPLATES: &str = "volumes: ['./staged:/opt/antithesis/test/v1:ro']";
-pub(super) const FAILED: &str = "violated: assertion/balance";
+pub(super) const FAILED: &str = "check assertion/balance";
 
 pub(super) struct Harness(pub(super) Project);
 
@@ -158,7 +158,7 @@ fn installed_templates_run() {
     let install = "rm -rf /opt; sleep 3; mkdir -p /opt/antithesis/test; cp -r /staged /opt/antithesis/test/v1";
     harness.app(&format!("{install}; reporter setup; sleep infinity"), "volumes: ['./staged:/staged:ro']");
     harness.command("serial_driver_a", "sleep 2; exit 1");
-    harness.expect("", 1, "violated: command/serial_driver_a");
+    harness.expect("", 1, "check command/serial_driver_a");
     harness.command("serial_driver_a", "sleep 2");
     harness.command("eventually_b", "true");
     let at_heal = "[[fault]]\nkill = { node = 'app', at = '16s', for = '1s' }";

@@ -30,7 +30,7 @@ fn a_stale_read_violates_the_chosen_level() {
     let read = |value| format!("invoke read null ok read {value}");
     assert!(run("levels", WRITES, &read(2), REGISTER, 0).contains("history/register"));
     let report = run("levels", WRITES, &read(1), REGISTER, 1);
-    assert!(report.contains("violated: history/register") && report.contains("expected 2"), "{report}");
+    assert!(report.contains("  history/register") && report.contains("expected 2"), "{report}");
     run("levels", WRITES, &read(1), &format!("{REGISTER}\nlevel = 'sequential'"), 0);
 }
 

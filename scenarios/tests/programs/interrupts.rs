@@ -99,7 +99,7 @@ fn interrupt_after_failure(cpu_time: Duration) -> u64 {
     let project = project("removal", ENDLESS, PAUSE);
     let mut child = start(&project, &["--runs=99", "--out=out"]);
     let announced = wait_for_failure(&project);
-    assert!(announced.contains("cause       panic: lease * has expired"), "{announced}");
+    assert!(announced.contains("  panic: lease * has expired"), "{announced}");
     let case = announced.split(" replay ").nth(1).and_then(|rest| rest.lines().next()).expect("a case");
     project.expect(&["replay", case], 1);
     assert_eq!(stored_state(&project, "out")["finds"][0]["is_removal_due"], true);

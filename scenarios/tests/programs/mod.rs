@@ -178,7 +178,7 @@ crash = { node = "backup", every = "1s", for = "100ms" }
 #[test]
 fn the_final_reads_find_a_loss_that_no_other_read_sees() {
     let only_writes = forgetful().replace("count = 2", "count = 2\nreads = 0\nkeys = 30");
-    assert!(Project::new("store", "final-reads").run(&only_writes, 1).contains("violated: linearizability/read"));
+    assert!(Project::new("store", "final-reads").run(&only_writes, 1).contains("  linearizability/read"));
 }
 
 #[test]
@@ -191,8 +191,8 @@ fn a_cluster_that_does_not_recover_fails_by_default() {
         light.replace("400ms", "1s").replace("./store serve {name} {data}", hangs)
             + &format!("[[fault]]\ncrash = {{ node = \"{node}\", at = \"1s\" }}")
     };
-    assert!(project.run(&crash("n1").replace("nodes = 2", "nodes = 1"), 1).contains("violated: liveness/service"));
-    assert!(project.run(&crash("n2"), 1).contains("violated: invariant/ready-after-heal"));
+    assert!(project.run(&crash("n1").replace("nodes = 2", "nodes = 1"), 1).contains("  liveness/service"));
+    assert!(project.run(&crash("n2"), 1).contains("  invariant/ready-after-heal"));
     // A node that a fault keeps from ever being ready is no sign of a wrong pattern.
     let second_boot =
         "sh -c 'test -e {data}/old && exec sleep 999; touch {data}/old; sleep 2; exec ./store serve {name} {data}'";

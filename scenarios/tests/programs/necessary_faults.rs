@@ -69,7 +69,10 @@ fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
     assert_eq!((&replayed["faithful"]["exact"], &replayed["minimal-faults"]), (&json!(true), &json!(true)));
 
     let resumed = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
-    assert!(resumed.contains(&format!("needs       {PAUSE}")) && !resumed.contains("canary"), "{resumed}");
+    assert!(
+        resumed.lines().any(|line| line.starts_with("  needs ") && line.contains(PAUSE)) && !resumed.contains("canary"),
+        "{resumed}"
+    );
 }
 
 #[test]
@@ -77,7 +80,7 @@ fn a_finding_among_unrelated_faults_is_announced_at_once_and_then_without_them()
     let project = project("needed-announcement", ONE_PAUSE);
     let screen = one_screen(&project.0, "hunt s.toml --strategy=file --from=0 --runs=9 --fail-fast", 1);
     let (first, update) = screen.split_once("UPDATE").unwrap_or_else(|| panic!("{screen}"));
-    assert_has(first, &["FAILED", "kill other"]);
+    assert_has(first, &["FAIL", "kill other"]);
     assert_has(update, &["fault pause app at 1s for 3s"]);
     assert!(!update.contains("kill") && !update.contains("UPDATE"), "{screen}");
     let case = update.split("shaketable replay ").nth(1).and_then(|rest| rest.lines().next()).expect("a case");
@@ -208,7 +211,7 @@ fn failed_tests_are_grouped_by_their_messages() {
     let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=12", "--report=r.md"], 1);
     let report = fs::read_to_string(project.0.join("r.md")).expect("a report");
     for message in ["was lost", "was charged twice"] {
-        assert!(text.contains(&format!("cause       order * {message}")) && report.contains(message), "{text}{report}");
+        assert!(text.contains(&format!("  order * {message}")) && report.contains(message), "{text}{report}");
     }
     let replayed = project.expect(&["replay", "s.toml", "--seed=0"], 1);
     assert!(replayed.contains("exited with code 1: order "), "{replayed}");

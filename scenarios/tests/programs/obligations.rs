@@ -237,7 +237,7 @@ fn run_with_outage(operation: &str, outage: std::ops::Range<u32>, settings: &str
 #[test]
 fn a_write_outage_continues_through_the_final_reads() {
     let report = run_with_outage("add", 72..104, "[expect]\nmax-outage = '2s'", 1);
-    assert_has(&report, &["violated: liveness/outage", "s-liveness-outage-0.toml"]);
+    assert_has(&report, &["check liveness/outage", "s-liveness-outage-0.toml"]);
 }
 
 #[test]
@@ -249,6 +249,6 @@ fn readiness_is_checked_at_the_bound_even_if_the_run_lasts_longer() {
     for (restart, bound, code) in [(7, "within = '5s'", 1), (7, "within = '9s'", 0), (3, "extend-to = '2s'", 1)] {
         file(&project.0, "db.sh", &format!("rm /data/ok && sleep {restart}; touch /data/ok; exec sleep 999"));
         let report = project.run(&format!("{scenario}{bound}"), code);
-        assert_eq!(report.contains("violated: invariant/ready-after-heal"), code == 1, "{report}");
+        assert_eq!(report.contains("  invariant/ready-after-heal"), code == 1, "{report}");
     }
 }

@@ -375,7 +375,7 @@ time.sleep(99)";
     file(&project.0, "write.py", program);
     let scenario = "protocol = 'program'\nnodes = 1\nduration = '5s'\nseeds = '0..4'\nfault = [{ full-disk = { node = 'n1', at = '1s' } }]
 [program]\ncommand = '/usr/bin/python3 -S write.py'\nlog.never = { short = '^errno 28', whole = '^OSError' }";
-    assert_has(&project.run(scenario, 1), &["violated: log/short"]);
+    assert_has(&project.run(scenario, 1), &["check log/short"]);
 }
 
 /// The log keeps a partial record, but only one in three is large enough. It starts a new file
@@ -412,7 +412,7 @@ fn the_default_heal_waits_for_a_stated_fault() {
 fault = [{ pause = { node = 'n1', at = '1s', for = '8s' } }]
 [program]\ncommand = 'sh app.sh'\nlog.never.long = '^paused'";
     for times in ["at = '1s'", "every = '1s', times = 1, until = '9s'"] {
-        assert_has(&project.run(&scenario.replace("at = '1s'", times), 1), &["violated: log/long"]);
+        assert_has(&project.run(&scenario.replace("at = '1s'", times), 1), &["check log/long"]);
     }
 }
 

@@ -188,7 +188,7 @@ fn crashes_with_different_causes_each_get_a_case() {
     }
     let text = project.expect(&["hunt", "s.toml", "--strategy=file", "--runs=12", "--out=out", "--report=r.md"], 1);
     for text in [text, fs::read_to_string(project.0.join("r.md")).expect("a report")] {
-        assert!(text.contains("cause       panic: page * is free"), "{text}");
+        assert!(text.contains("  panic: page * is free"), "{text}");
     }
 }
 
@@ -241,10 +241,10 @@ fn a_cluster_that_serves_no_read_after_the_heal_violates_liveness() {
         // Without a fault, a check that lacks its reads points to the client.
         project.run(&text, if workload == "set" { 3 } else { 1 });
         let killed = text + "[[fault]]\nkill = { node = 'n1', at = '1s', for = '1s', max-down = 'any' }";
-        assert!(project.run(&killed, 1).starts_with("violated: liveness/service"));
+        assert!(project.run(&killed, 1).contains("  liveness/service"));
         // This seed has no read-back, so its writes continue and succeed.
         let text = project.run(&killed.replace("0..1", "3..4"), 1);
-        assert!(text.starts_with("violated: liveness/service") && text.contains("no read has succeeded"), "{text}");
+        assert!(text.contains("  liveness/service") && text.contains("no read has succeeded"), "{text}");
     }
 }
 

@@ -20,8 +20,8 @@ fn a_suspect_is_named_and_its_finding_appears_once() {
     let suspected = hunt(&project, &library("resends"), "--runs=2", 3);
     assert_has(&suspected, &["suspected the lost response to `INCR` in the test after `stores a value`"]);
     let report = hunt(&project, &library("resends"), "--runs=9 --fail-fast --quiet", 1);
-    assert_has(&report, &["FAILED the test `counts once` fails when", "expected 1, got 2", "sent again INCR n 0"]);
-    assert_eq!(report.matches("FAILED").count(), 1, "{report}");
+    assert_has(&report, &["FAIL the test `counts once` fails when", "expected 1, got 2", "sent again INCR n 0"]);
+    assert_eq!(report.matches("see the steps").count(), 1, "{report}");
 }
 
 #[test]
@@ -29,12 +29,12 @@ fn an_unfinished_list_is_no_pass_until_the_hunt_has_resumed_and_finished_it() {
     let (project, scenario) = (Project::new("suite", "short-unfinished"), library("correct"));
     let report = hunt(&project, &scenario, "--runs=2 --junit=j.xml", 3);
     assert!(report.ends_with(" of 4 lost responses tried\n") && !report.contains("held"), "{report}");
-    assert_has(&report, &["To finish, repeat the command", "inconclusive: nothing found in 2 runs; only"]);
+    assert_has(&report, &["to finish, repeat the command", "INCONCLUSIVE nothing found in 2 runs; only"]);
     let junit = std::fs::read_to_string(project.0.join("j.xml")).expect("a report");
     assert_has(&junit, &["message=\"inconclusive: nothing found in 2 runs"]);
     let full = project.expect(&["hunt", "s.toml", "--out=out", "--runs=2"], 3);
     assert!(full.contains("\nunfinished ") && !full.contains("held"), "{full}");
-    assert!(hunt(&project, &scenario, "--runs=9", 0).ends_with("\nnothing found in 4 runs\n"));
+    assert!(hunt(&project, &scenario, "--runs=9", 0).contains("PASS  nothing found in 4 runs: "));
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn an_exit_is_announced_with_its_fault_and_the_error_before_a_long_stack() {
     let crash = "echo Error: stale lock; yes '    at load' | head -20; echo Node.js v20; exit 1";
     file(&project.0, "api.sh", &format!("test -e /data/old && {{ {crash}; }}; : >/data/old; exec sleep 99"));
     let report = hunt(&project, &format!("{SERVICE}{KILL}"), "--strategy=file --runs=1", 1);
-    assert_has(&report, &["FAILED api exited with code 1", "fault kill api at 1s for 100ms", "log Error: stale lock"]);
+    assert_has(&report, &["FAIL api exited with code 1", "fault kill api at 1s for 100ms", "log Error: stale lock"]);
     assert_eq!(report.matches(" replay out/").count(), 1, "{report}");
 }
 

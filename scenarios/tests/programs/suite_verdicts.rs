@@ -118,7 +118,7 @@ fn a_committed_case_needs_no_output_directory() {
     fs::remove_dir_all(original.0.join("shaketable-out")).expect("a directory");
     let clone = Project(folder("programs-counter-clone"));
     fs::rename(&original.0, clone.0.join("app")).expect("a directory");
-    assert_has(&clone.expect(&["regress", "run", "app/tests", "app/scenarios"], 0), &["all 2 cases as expected"]);
+    assert_has(&clone.expect(&["regress", "run", "app/tests", "app/scenarios"], 0), &["PASS 2 cases as expected"]);
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn a_test_that_sleeps_before_it_finds_lost_data_has_not_stalled() {
     let scenario =
         SUITE.replace("serve", "serve clock").replace("suite =", "during = './counter POST /set/a?1'\nafter =");
     file(&project.0, "s.toml", &format!("{scenario}[[fault]]\nclock-jump = {{ node = 'api', by = '-1h', at = '2s' }}"));
-    assert_has(&project.expect(&["run", "s.toml", "--seed=0"], 1), &["violated: command/after"]);
+    assert_has(&project.expect(&["run", "s.toml", "--seed=0"], 1), &["check command/after"]);
 }
 
 #[test]

@@ -230,7 +230,7 @@ fn a_killed_final_command_starts_again() {
 fn a_disk_error_excuses_drivers_but_not_final_commands() {
     let (project, scenario) = with_service("disk", ":", "sleep 1; echo x >/data/x", "test -s /data/x");
     let fault = "[[fault]]\nfull-disk = { node = 'app', at = '500ms', for = '1s' }";
-    assert_has(&project.run(&(scenario + fault), 1), &["violated: command/eventually_a"]);
+    assert_has(&project.run(&(scenario + fault), 1), &["check command/eventually_a"]);
 }
 
 #[test]

@@ -53,7 +53,7 @@ fn a_value_that_loses_part_of_its_padding_is_a_wrong_result() {
     let damage = "a value was written with 3000 bytes, but returned with 512";
     let overwritten =
         project("overwritten", "[ -e /tmp/value ] && n=512; printf %s $1 | tail -c ${n:-9999} >/tmp/value", "cat");
-    assert_has(&overwritten.run(&scenario, 1), &["violated: invariant/valid-results", damage]);
+    assert_has(&overwritten.run(&scenario, 1), &["check invariant/valid-results", damage]);
     // If that happens from the start, the template may be the cause.
     assert_has(
         &project("always", WRITE, "tail -c 512").run(&scenario, 3),

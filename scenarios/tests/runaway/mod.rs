@@ -276,7 +276,7 @@ fn the_shipped_program_survives_a_ulimit() {
     let folder = common::folder("runaway-ulimit");
     common::file(&folder, "long.toml", "protocol = \"raft\"\nnodes = 3\nduration = \"10h\"\n[clients]\ncount = 50\n");
     let output = finish(&mut shipped(&folder, MIB, "run long.toml --seed 0"), 3);
-    assert_has(&output.stdout, &["out of memory", "reproduce: "]);
+    assert_has(&output.stdout, &["out of memory", "see the steps: "]);
 
     // The reader does not predict the memory for the cells of one row.
     let write = |value: &str| format!("{{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":{value}}}\n");

@@ -52,7 +52,7 @@ fn clocks_beyond_the_bound_cause_no_overlap() {
 fn the_lease_check_does_not_alter_a_run() {
     let digest = |leases| {
         let path = file(&folder("leases-digest"), "scenario.toml", &slow_leader("raft", "lease", "50%", leases));
-        let output = shaketable(&["replay", &path, "--seed", "0"]);
+        let output = shaketable(&["replay", &path, "--seed", "0", "--full"]);
         output.stdout.lines().find(|line| line.trim_start().starts_with("digest")).expect("a digest").to_owned()
     };
     assert_eq!(digest(true), digest(false));

@@ -211,7 +211,7 @@ fn an_invalid_row_does_not_stop_the_others() {
     let line = "run s.toml --set=raft.heartbeat=20ms,200ms,50ms";
     assert_has(
         &text(&directory, line, 2),
-        &["all 2 scenarios as expected", "in the row s.toml --set raft.heartbeat=200ms", "not tested the invalid rows"],
+        &["runs of 2 scenarios:", "in the row s.toml --set raft.heartbeat=200ms", "not tested the invalid rows"],
     );
     assert!(!text(&directory, &format!("{line} --shard=1/2"), 2).contains("shard 1/2 of"));
 }

@@ -38,5 +38,5 @@ fn a_caught_violation_needs_no_completed_operation() {
     let scenario = "protocol = 'raft/votes-twice'\nduration = '2s'\nclients.script = []\n\
                     raft = { elections = 'plain', election-timeout = ['150ms', '151ms'] }\n\
                     expect.verdict = { violation = 'invariant', within-seeds = 100 }";
-    assert_has(&text(&project("caught", scenario), "run s.toml", 0), &["caught at seed"]);
+    assert_has(&text(&project("caught", scenario), "run s.toml", 0), &["caught 1 expected violation"]);
 }

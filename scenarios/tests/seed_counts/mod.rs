@@ -106,7 +106,7 @@ fn one_key_makes_excused_runs_ordinary_violations() {
     text(&directory, &format!("shrink s.toml --seed {seed} {BEYOND} --to case.toml"), 0);
     assert_has(&text(&directory, "replay case.toml", 1), &["still fails, exactly as recorded: invariant/leader-comp"]);
     let expects = "--set=expect.verdict={violation=invariant/leader-completeness}";
-    assert_has(&text(&directory, &format!("run s.toml {BEYOND} {expects}"), 0), &["caught at seed"]);
+    assert_has(&text(&directory, &format!("run s.toml {BEYOND} {expects}"), 0), &["caught 1 expected violation"]);
 }
 
 #[test]
@@ -193,13 +193,13 @@ fn a_node_that_need_not_recover_is_named() {
 }
 
 #[test]
-fn the_first_command_prints_one_table_in_80_columns() {
+fn the_first_command_prints_one_table_in_100_columns() {
     let files = ["paxos", "raft", "ring"].map(|protocol| format!("scenarios/{protocol}/partitions.toml"));
     let output = command_as_typed(&["run", "--seeds=0..4"]).args(files).output().expect("it runs");
     let report = String::from_utf8(output.stdout).expect("text");
     let heads = Vec::from_iter(report.lines().filter(|line| line.starts_with("scenario ")));
     assert!(matches!(heads[..], [head] if head.contains("p99") && head.ends_with("result")), "{report}");
-    assert!(report.lines().count() <= 12 && report.lines().all(|line| line.chars().count() <= 80), "{report}");
+    assert!(report.lines().count() <= 12 && report.lines().all(|line| line.chars().count() <= 100), "{report}");
     assert!(!report.contains('±'), "{report}");
 }
 

@@ -144,17 +144,6 @@ impl Ci {
     }
 }
 
-impl Examined {
-    /// Exit status of the program if this is the only scenario. Seeds that did not run are reported
-    /// by [`Ci::exit`].
-    pub(crate) fn exit(&self) -> Exit {
-        match self.tested.outcome {
-            Outcome::Unfinished => Exit::Pass,
-            other => other.exit(),
-        }
-    }
-}
-
 impl Fresh {
     /// Adds the results of another round of seeds. Rounds go on as long as there is time.
     pub fn add(&mut self, round: Vec<Examined>) {

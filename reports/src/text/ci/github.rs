@@ -49,8 +49,8 @@ impl Checklist {
     ///
     /// If a protocol's text looks like a command, the runner is told to obey none while it reads
     /// that.
-    pub fn ci_github_log(&self, ci: &Ci, style: Style) -> String {
-        let (text, commands) = (self.ci_human(ci, style), ci_github(ci));
+    pub fn ci_github_log(&self, ci: &Ci, details: bool, style: Style) -> String {
+        let (text, commands) = (self.ci_human(ci, details, style), ci_github(ci));
         if !text.contains("##[") && !text.split(['\n', '\r']).any(|line| line.trim_start().starts_with("::")) {
             return text + &commands;
         }

@@ -1,21 +1,26 @@
-//! The result of `ci` for a terminal, in parts: scenarios, regression cases, fresh seeds. The
-//! most serious part comes first, and each begins with its failures.
-
-use std::cmp::Reverse;
-
-use shaketable_sim::base::sort::CompactSort;
-use shaketable_sim::result::Coverage;
+//! The result of `ci` and of `regress run` for a terminal: a line for each scenario and case, the
+//! findings, and the verdict.
 
 use crate::Exit;
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined};
 use crate::results::evidence::Evidence;
+use crate::results::regressions::{Case, Regressions};
 use crate::results::summary::{Outcome, Tested};
-use crate::text::failure;
-use crate::text::report_block::Block;
+use crate::text::cells::{result, seeds};
+use crate::text::columns::padded;
+use crate::text::mark::Mark;
+use crate::text::screen::Screen;
 use crate::text::service::ServiceTable;
-use crate::text::summary::{gaps, properties, uncounted};
-use crate::text::{Style, Tint, counted, evidence, grouped};
+use crate::text::summary::{gaps, properties};
+use crate::text::{Style, Tint, counted, evidence, failure, regressions, verdict, visible, width};
+
+/// A scenario or a case in the list.
+struct Item {
+    mark: Mark,
+    name: String,
+    result: String,
+}
 
 impl Checklist {
     /// Lists what a scenario has not checked or tested, one item per line.
@@ -25,70 +30,88 @@ impl Checklist {
         unchecked.chain(untested).collect()
     }
 
-    /// The result of `ci` for a terminal.
-    pub fn ci_human(&self, ci: &Ci, style: Style) -> String {
-        let own: Vec<Tested> = ci.own.iter().map(|examined| examined.tested.clone()).collect();
-        let mut parts = Vec::new();
-        if !own.is_empty() || ci.regressions.asked == 0 {
-            parts.push(self.part("scenarios", &ci.own, gaps(&own, self, style), style));
+    /// The result of `ci` for a terminal. With `details`, it has the figures and all remarks.
+    pub fn ci_human(&self, ci: &Ci, details: bool, style: Style) -> String {
+        let tested = |scenarios: &[Examined]| Vec::from_iter(scenarios.iter().map(|it| it.tested.clone()));
+        let (own, fresh) = (tested(&ci.own), ci.fresh.as_ref().map_or_default(|fresh| tested(&fresh.scenarios)));
+        let from = ci.fresh.as_ref().map_or_default(|fresh| format!(", fresh from {}", fresh.from));
+        let items = own.iter().map(|tested| item(tested, "")).chain(fresh.iter().map(|tested| item(tested, &from)));
+        let mut screen = Screen::new(style);
+        screen.data(list(&Vec::from_iter(items.chain(ci.regressions.cases.iter().map(case_item))), style));
+        for scenarios in [&own, &fresh].into_iter().filter(|scenarios| details && !scenarios.is_empty()) {
+            screen.data(self.results(scenarios, style));
+            let tested = evidence::tested(scenarios.iter().map(|tested| &tested.coverage), style);
+            screen.data(ServiceTable::new(scenarios, self).note_lines(style) + &tested);
         }
-        if ci.regressions.asked > 0 {
-            let (table, failures) = self.regression_parts(&ci.regressions, style);
-            let head = format!("{}\n", style.paint(Tint::Strong, "regression cases"));
-            let texts = Vec::from_iter(failures.into_iter().rev().chain([head]).chain(table));
-            parts.push((ci.regressions.exit(), texts.join("\n")));
-        }
-        if let Some(fresh) = &ci.fresh {
-            parts.push(self.part(&format!("fresh seeds from {}", fresh.from), &fresh.scenarios, String::new(), style));
-        }
-        parts.compact_sort_by_key(|(exit, _)| Reverse(*exit));
-        let mut texts: Vec<String> = parts.into_iter().map(|(_, text)| text).collect();
-        texts.extend(ci.left_out().map(|left| format!("{}\n", style.paint(Tint::Doubtful, &left))));
-        texts.join("\n")
+        screen.data(properties(&own, style));
+        let remarks = evidence::of_sweep(&own, details, style) + &gaps(&own, self, style);
+        screen.data(remarks + &self.case_notes(&ci.regressions, style));
+
+        let all = Vec::from_iter(own.iter().chain(&fresh));
+        let mut violations = failure::violations(&all, false);
+        // A regression case is the shortest way to see a bug that has returned.
+        let case_block = |case: &Case| {
+            let signature = regressions::signature(case);
+            let is_same = |it: &mut failure::Violation<'_>| {
+                let protocol = &case.replayed.protocol;
+                it.is_bad() && protocol != "program" && signature.as_ref().is_some_and(|own| it.is_about(protocol, own))
+            };
+            let places = Vec::from_iter(violations.extract_if(.., is_same).flat_map(|it| it.places()));
+            regressions::block(case, &places, details, style)
+        };
+        let cases = Vec::from_iter(ci.regressions.amiss().into_iter().map(case_block));
+        failure::add_findings(&mut screen, &all, &violations, details);
+        screen.findings(cases);
+
+        let finished = Vec::from_iter(all.into_iter().filter(|tested| tested.outcome != Outcome::Unfinished));
+        let of_cases = (ci.regressions.asked > 0).then(|| regressions::conclusion(&ci.regressions));
+        let of_scenarios = match (finished.is_empty(), own.is_empty()) {
+            (true, false) => Some("no scenario finished".to_owned()),
+            (true, true) if of_cases.is_some() => None,
+            _ => Some(verdict::of_scenarios(&finished)),
+        };
+        let parts = Vec::from_iter(of_cases.into_iter().chain(of_scenarios).chain(ci.left_out()));
+        screen.with_verdict(ci.exit(), &parts.join("; "))
     }
 
-    fn part(&self, head: &str, scenarios: &[Examined], unchecked: String, style: Style) -> (Exit, String) {
-        let tested: Vec<Tested> = scenarios.iter().map(|examined| examined.tested.clone()).collect();
-        let exit = scenarios.iter().map(Examined::exit).fold(Exit::Pass, Exit::or);
-        let mut order: Vec<&Tested> = tested.iter().collect();
-        order.compact_sort_by_key(|tested| Reverse(tested.outcome.exit()));
-        let blocks = order.into_iter().flat_map(|tested| failure::blocks(tested, false, style).into_iter().rev());
-        let mut parts = Vec::from_iter(blocks.map(Block::text));
-        parts.extend([
-            format!("{}\n", style.paint(Tint::Strong, head)),
-            self.results(&tested, style),
-            properties(&tested, style),
-            ServiceTable::new(&tested, self).note_lines(style) + &evidence::of_sweep(&tested, style) + &unchecked,
-            format!("{}\n", sentence(scenarios, style)),
-        ]);
-        parts.retain(|part| !part.is_empty());
-        (exit, parts.join("\n"))
+    /// The result of `regress run` for a terminal.
+    pub fn regressions(&self, regressions: &Regressions, style: Style) -> String {
+        let mut screen = Screen::new(style);
+        screen.data(list(&Vec::from_iter(regressions.cases.iter().map(case_item)), style));
+        screen.data(self.case_notes(regressions, style));
+        screen.findings(regressions.amiss().into_iter().map(|case| regressions::block(case, &[], false, style)));
+        screen.with_verdict(regressions.exit(), &regressions::conclusion(regressions))
+    }
+
+    fn case_notes(&self, regressions: &Regressions, style: Style) -> String {
+        let notes = regressions.cases.iter().filter_map(|case| self.stored_settings_note(case));
+        notes.map(|note| style.paint(Tint::Doubtful, &note) + "\n").collect()
     }
 }
 
-fn sentence(scenarios: &[Examined], style: Style) -> String {
-    let all = scenarios.len() as u64;
-    let bad = scenarios.iter().filter(|examined| examined.exit() != Exit::Pass).count() as u64;
-    let left = scenarios.iter().filter(|examined| examined.tested.outcome == Outcome::Unfinished).count() as u64;
-    let (seeds, _) = seeds(scenarios);
-    let (of, seeds) = (counted(all, "scenario"), counted(seeds, "seed"));
-    let more = if left > 0 { format!("; {} not finished", grouped(left)) } else { String::new() };
-    let more = more + &uncounted(scenarios.iter().map(|examined| &examined.tested));
-    match (all, bad) {
-        (0, _) => style.paint(Tint::Doubtful, "no scenario ran"),
-        (_, 0) if left == all => style.paint(Tint::Doubtful, "no scenario finished"),
-        (_, 0) if left > 0 => {
-            style.paint(Tint::Doubtful, &format!("{} of {of} as expected, over {seeds}{more}", grouped(all - left)))
-        }
-        (_, 0) => style.paint(Tint::Good, &format!("{of} as expected, over {seeds}{more}")),
-        _ => style.paint(Tint::Bad, &format!("{} of {of} not as expected, over {seeds}{more}", grouped(bad))),
-    }
+fn item(tested: &Tested, from: &str) -> Item {
+    let seeds = if tested.seeds_wanted() == 1 { counted(tested.seeds.ran, "seed") } else { seeds(tested) + " seeds" };
+    let result = match tested.outcome {
+        Outcome::Passed if !tested.has_other_outcomes() => format!("{seeds}{from}"),
+        _ => format!("{seeds}{from}: {}", result(tested).text),
+    };
+    let mark = if tested.outcome == Outcome::Unfinished { Mark::Inconclusive } else { tested.outcome.exit().into() };
+    Item { mark, name: tested.name.clone(), result }
 }
 
-/// Number of seeds and of events in all scenarios.
-fn seeds(scenarios: &[Examined]) -> (u64, u64) {
-    let ran = scenarios.iter().map(|examined| examined.tested.seeds.ran).sum();
-    let mut coverage = Coverage::default();
-    scenarios.iter().for_each(|examined| coverage.add(&examined.tested.coverage));
-    (ran, coverage.events)
+fn case_item(case: &Case) -> Item {
+    let label = case.replayed.judgement().label();
+    let past = case.replayed.recorded.as_ref().filter(|past| case.exit() == Exit::Pass && past.faithful.is_faithful());
+    let result = past.map_or_else(|| label.to_owned(), |past| format!("{label}; reproduced {}", past.faithful.brief()));
+    Item { mark: case.exit().into(), name: case.replayed.scenario.clone(), result }
+}
+
+fn list(items: &[Item], style: Style) -> String {
+    let marks = items.iter().map(|item| item.mark.word().len()).max().unwrap_or(0);
+    let names = items.iter().map(|item| width(&visible(&item.name))).max().unwrap_or(0);
+    let line = |Item { mark, name, result }: &Item| {
+        let gap = " ".repeat(marks - mark.word().len());
+        format!("{}{gap}  {}   {}\n", mark.painted(style), padded(&visible(name), names), visible(result))
+    };
+    items.iter().map(line).collect()
 }

@@ -4,15 +4,13 @@ use shaketable_sim::base::text::and_more;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect, RemarkKind};
 
-use super::finding::WIDTH;
-use super::{is_to_review, sentence, unusable_runs};
-use crate::program::line_width;
+use super::{is_to_review, unusable_runs, verdict};
+use crate::Exit;
 use crate::results::evidence::Evidence;
 use crate::results::hunt::{Hunted, HuntedScenario};
 use crate::results::hunt_progress::ListProgress;
 use crate::text::cells::{faint, labelled, plain};
-use crate::text::columns::wrap;
-use crate::text::report_block::Block;
+use crate::text::screen::Screen;
 use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table, visible};
 
 /// More scenarios than this are counted by their protocols.
@@ -26,7 +24,7 @@ const MAX_QUOTED: usize = 4;
 
 /// Returns the text that follows the findings. `pages` are those that no finding has named.
 pub fn hunt_closing_text(hunted: &Hunted, pages: &[&str], style: Style) -> String {
-    let mut parts = vec![String::new()];
+    let mut screen = Screen::new(style);
     // Many scenarios often have the same problem, and the table counts the runs of all.
     let first = |has_problem: fn(&&HuntedScenario) -> bool| hunted.grounds.iter().find(has_problem);
     let mut troubled = Vec::from_iter(first(|it| it.wavering.is_some()));
@@ -35,9 +33,12 @@ pub fn hunt_closing_text(hunted: &Hunted, pages: &[&str], style: Style) -> Strin
     for scenario in hunted.grounds.iter().filter(|scenario| troubled.contains(scenario)) {
         let mut scenario = scenario.clone();
         scenario.inconclusive.iter_mut().for_each(|notice| notice.why = shortened(&notice.why));
-        parts.extend(unusable_runs(&scenario, style).into_iter().map(Block::text));
+        screen.findings(unusable_runs(&scenario, style));
     }
-    parts.push(counts(hunted, style));
+    // The verdict has the counts of a single scenario.
+    if hunted.grounds.len() > 1 || !hunted.lists.is_empty() || hunted.grounds.iter().any(has_other_outcomes) {
+        screen.data(counts(hunted, style));
+    }
 
     let line = |(tint, label, text): Note| labelled(tint, label, &visible(&text), style);
     let mut notes = String::from_iter(remarks(hunted).into_iter().chain(others(hunted)).map(line));
@@ -46,10 +47,13 @@ pub fn hunt_closing_text(hunted: &Hunted, pages: &[&str], style: Style) -> Strin
         [page] => notes += &format!("{}         {page}\n", style.paint(Tint::Faint, "page")),
         _ => notes += &format!("{}        {}/*.html\n", style.paint(Tint::Faint, "pages"), hunted.folder),
     }
-    parts.extend((!notes.is_empty()).then_some(notes));
-    let next = style.paint(Tint::Faint, &wrap(&next_step(hunted), line_width(WIDTH)).join("\n"));
-    parts.push(format!("{next}\n{}\n", result(hunted, style)));
-    parts.join("\n")
+    notes.extend(next_step(hunted).map(|text| labelled(Tint::Faint, "next", &text, style)));
+    screen.data(notes);
+    screen.with_verdict(hunted.exit(), &verdict(hunted))
+}
+
+fn has_other_outcomes(scenario: &HuntedScenario) -> bool {
+    scenario.wavering.is_some() || scenario.inconclusive.is_some() || scenario.exceeded.is_some()
 }
 
 /// Keeps the statements of a reason, and the end of the indented output that it quotes.
@@ -154,6 +158,8 @@ fn remarks(hunted: &Hunted) -> Vec<Note> {
                 RemarkKind::NoEffectiveFault if scenario.finding > 0 => false,
                 _ if gap.effect == RemarkEffect::LeavesTrials => hunted.remaining_runs == 0,
                 _ if gap.effect.prevents_pass() => true,
+                // The failure of a protocol comes first.
+                _ if hunted.exit() == Exit::Violation && scenario.protocol != "program" => false,
                 // Generated faults always leave some runs without service.
                 RemarkKind::IncompleteWorkload => coverage.evidence.workload_completed <= coverage.evidence.passed / 2,
                 // Any other hunt may have ended early, and has a more urgent next step.
@@ -199,25 +205,15 @@ fn others(hunted: &Hunted) -> Vec<Note> {
     notes
 }
 
-fn next_step(hunted: &Hunted) -> String {
-    let rest = match (hunted.remaining_runs, hunted.remaining_time) {
-        (0, _) if hunted.interrupted => "The same command resumes the hunt. ".to_owned(),
-        (0, _) => String::new(),
-        (runs, None) => {
-            format!("To finish, repeat the command with a budget for about {}. ", counted(runs, "more run"))
-        }
-        (runs, Some(time)) => {
-            let seconds = time.as_nanos() / 1_000_000_000 + 1;
-            let time = long_span(Span::secs(seconds.next_multiple_of(if seconds < 60 { 10 } else { 60 })));
-            format!("To finish, repeat the command with a budget for about {} ({time}). ", counted(runs, "more run"))
-        }
-    };
-    format!("{rest}`--details` shows more.")
-}
-
-/// Returns the last line. It is never wrapped, because scripts and people read it alone.
-fn result(hunted: &Hunted, style: Style) -> String {
-    let (tint, found) = sentence(hunted);
-    let tint = if tint == Tint::Good && !hunted.caveats().is_empty() { Tint::Doubtful } else { tint };
-    style.paint(tint, &format!("{found} in {}{}", counted(hunted.runs(), "run"), hunted.caveats()))
+/// Says how to finish a hunt that has ended early.
+fn next_step(hunted: &Hunted) -> Option<String> {
+    if hunted.remaining_runs == 0 {
+        return hunted.interrupted.then(|| "the same command resumes the hunt".to_owned());
+    }
+    let time = hunted.remaining_time.map_or_default(|time| {
+        let seconds = time.as_nanos() / 1_000_000_000 + 1;
+        format!(" ({})", long_span(Span::secs(seconds.next_multiple_of(if seconds < 60 { 10 } else { 60 }))))
+    });
+    let runs = counted(hunted.remaining_runs, "more run");
+    Some(format!("to finish, repeat the command with a budget for about {runs}{time}"))
 }

@@ -127,9 +127,9 @@ fn the_last_line_of_the_short_report_agrees_with_the_exit_code() {
     };
     let missed = Canary { protocol: "raft".to_owned(), runs: 40, found: None };
     let doubtful = HuntedScenario { inconclusive: Some(Notice::new(1, 1, "so")), ..ground() };
-    assert_eq!(last_line(hunt()), "nothing found in 2,048 runs");
-    assert!(last_line(Hunted { canaries: vec![missed], ..hunt() }).starts_with("nothing tested"));
-    assert!(last_line(Hunted { grounds: vec![doubtful], ..hunt() }).starts_with("inconclusive"));
+    assert_eq!(last_line(hunt()), "PASS  nothing found in 2,048 runs: no check failed");
+    assert!(last_line(Hunted { canaries: vec![missed], ..hunt() }).starts_with("UNTESTED  "));
+    assert!(last_line(Hunted { grounds: vec![doubtful], ..hunt() }).starts_with("INCONCLUSIVE  "));
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn a_race_has_its_schedule_in_place_of_a_fault() {
     let summary = "a row is lost\nboth were sent at once\nthe statuses are 201 and 500";
     let (protocol, signature) = ("program".to_owned(), "race/state".to_owned());
     let race = HuntFinding { protocol, signature, summary: Some(summary.to_owned()), ..prey(false) };
-    let text = finding::Synopsis::of_programs(&race).text(&race, Style::Plain);
-    let start = "\nFAILED  a row is lost\n  when       both were sent at once\n  statuses   201 and 500\n  reproduce";
+    let text = crate::Synopsis::of_programs(&race).text(&race, Style::Plain);
+    let start = "FAIL  a row is lost\n  check     race/state\n  when      both were sent at once\n  statuses  201 and";
     assert!(text.starts_with(start), "{text}");
 }

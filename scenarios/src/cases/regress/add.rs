@@ -62,7 +62,7 @@ pub(crate) fn add(
         compare(Runner::on_all_cores(), subject(case), Seed(old.seed), Outputs::NONE);
     let cause = Cause::of(&run.diagnosis).cloned();
     if replayed.judgement() != Judgement::StillFails {
-        let told = Case { replayed, path: quoted(&case.path) }.sentence();
+        let told = Case::new(replayed, quoted(&case.path)).sentence();
         return Err(format!("error: {path} does not fail as recorded: {told}\n"));
     }
     if case.bug.is_some()

@@ -76,7 +76,7 @@ pub(crate) fn replay_all(
 fn replay(case: &Scenario, runner: Runner<'_>) -> Case {
     let subject = Subject { scenario: case, side: Side::Own };
     let replayed = compare(runner, subject, Seed(recorded(case).seed), Outputs::NONE).replayed;
-    Case { replayed, path: quoted(&case.path) }
+    Case::new(replayed, quoted(&case.path))
 }
 
 /// Replays one case for a sweep. A failing variation counts as the run of the recorded seed,

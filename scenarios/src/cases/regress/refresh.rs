@@ -74,7 +74,7 @@ pub(crate) fn refresh(
     let Comparison { replayed, run, found, searched, .. } =
         compare(Runner::on_all_cores(), subject, Seed(old.seed), Outputs::PROVENANCE);
     let cause = Cause::of(&run.diagnosis).cloned();
-    let judged = Case { replayed, path: case.refresh_arguments("") };
+    let judged = Case::new(replayed, case.refresh_arguments(""));
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };
     let was = judged.replayed.recorded.as_ref().map(|past| past.expects);
     let is_new_failure = found.is_some() && expects == Expects::Violation;

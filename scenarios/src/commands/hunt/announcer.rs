@@ -1,9 +1,11 @@
 //! Prints each finding of a hunt once, as early as its description is likely to last.
 
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
-use shaketable_reports::{Hunted, Synopsis, hunt_closing_text, new_finding_text, visible};
+use shaketable_reports::{Hunted, Synopsis, counted, hunt_closing_text, new_finding_text, visible};
 use shaketable_sim::base::rng::Seed;
+use shaketable_sim::check::Verdict;
 use shaketable_sim::result::remark::TO_REVIEW;
 
 use super::Output;
@@ -27,13 +29,29 @@ const SETTLING_EVENTS: u64 = 3_000_000;
 /// Tracing a run with more events would delay its announcement by seconds.
 const MAX_TRACED_EVENTS: u64 = 20_000;
 
+/// The lines of a violation's story that such a run shows instead.
+const MAX_STORY: usize = 4;
+
+/// If a finding has waited for this long, stderr gets its signature. The text on stdout does not
+/// depend on the time.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+/// The finding of a Rust protocol that waits for a shorter case.
+struct Waiting {
+    first: Find,
+    /// The number of runs that it still waits for.
+    runs: u64,
+    /// The number of the hunt's events when it was found.
+    events: u64,
+    /// When it was found, until stderr has been told.
+    untold_since: Option<Instant>,
+}
+
 pub(super) struct Announcer<'a> {
     output: &'a Output<'a>,
     folder: &'a Path,
     strategy: Strategy,
-    /// The findings of Rust protocols, each with the number of runs that it still waits for, and
-    /// the number of the hunt's events when it was found.
-    waiting: Vec<(Find, u64, u64)>,
+    waiting: Vec<Waiting>,
     events: u64,
     /// The findings on stdout, as they were then.
     printed: Vec<Find>,
@@ -56,7 +74,8 @@ impl<'a> Announcer<'a> {
         } else if is_of_programs(find) {
             self.print(find);
         } else {
-            self.waiting.push((find.clone(), SETTLING_RUNS, self.events));
+            let untold_since = Some(Instant::now());
+            self.waiting.push(Waiting { first: find.clone(), runs: SETTLING_RUNS, events: self.events, untold_since });
         }
     }
 
@@ -82,16 +101,21 @@ impl<'a> Announcer<'a> {
     pub(super) fn on_run(&mut self, state: &State) {
         let events = state.lanes.iter().map(|lane| lane.coverage.events).sum();
         self.events = events;
-        self.waiting.iter_mut().for_each(|(_, runs, _)| *runs -= 1);
-        let is_due = |(_, runs, since): &mut (Find, u64, u64)| *runs == 0 || events > *since + SETTLING_EVENTS;
-        for (first, ..) in Vec::from_iter(self.waiting.extract_if(.., is_due)) {
+        for waiting in &mut self.waiting {
+            waiting.runs -= 1;
+            if waiting.untold_since.take_if(|since| since.elapsed() > PATIENCE).is_some() {
+                tell(&format!("found: {}; looking for a shorter run\n", visible(&waiting.first.signature)));
+            }
+        }
+        let is_due = |waiting: &mut Waiting| waiting.runs == 0 || events > waiting.events + SETTLING_EVENTS;
+        for Waiting { first, .. } in Vec::from_iter(self.waiting.extract_if(.., is_due)) {
             state.finds.iter().filter(|find| find.key() == first.key()).for_each(|find| self.print(find));
         }
     }
 
     /// Prints the waiting findings whose pages take long to write.
     pub(super) fn before_pages(&mut self, state: &State) {
-        for (first, ..) in std::mem::take(&mut self.waiting) {
+        for Waiting { first, .. } in std::mem::take(&mut self.waiting) {
             let is_long = |find: &&Find| find.key() == first.key() && find.kept.events > MAX_TRACED_EVENTS;
             state.finds.iter().filter(is_long).for_each(|find| self.print(find));
         }
@@ -123,10 +147,13 @@ impl<'a> Announcer<'a> {
         let (subject, seed) = (Subject::own(&scenario), Seed(find.kept.seed));
         if find.kept.events > MAX_TRACED_EVENTS {
             let run = subject.run(seed, None);
-            return Synopsis::of_verdict(&run.verdict, crate::search::necessary::suspects(&run).count());
+            let Verdict::Violation(violation) = &run.verdict else { return Synopsis::default() };
+            let faults = counted(crate::search::necessary::suspects(&run).count() as u64, "fault");
+            let story = &violation.story[..violation.story.len().min(MAX_STORY)];
+            return Synopsis::of_story(&violation.signature(), story, &[format!("{faults} in the case")]);
         }
         let traced = record_for_page(Runner::UNLIMITED, subject, seed, tables).ok();
-        traced.and_then(|run| Synopsis::of_run(&run.recording)).unwrap_or_default()
+        traced.and_then(|run| Synopsis::of_run(&run.recording, None)).unwrap_or_default()
     }
 
     /// Returns the rest of the short report: the other findings, the changes to the printed ones,
@@ -146,7 +173,7 @@ impl<'a> Announcer<'a> {
         }
         for old in &self.printed {
             let name = case_name(old);
-            text += &format!("\nUPDATE  {name} no longer counts as a separate failure; ignore its `reproduce` line\n");
+            text += &format!("UPDATE  {name} no longer counts as a separate failure; ignore its `next` line\n\n");
         }
         text + &hunt_closing_text(done, &pages, style)
     }

@@ -4,7 +4,7 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
-use shaketable_reports::{Executions, Exit, Hunted, counted, grouped, hunted_json, hunted_text};
+use shaketable_reports::{Executions, Exit, Hunted, counted, grouped, hunt_conclusion, hunted_json, hunted_text};
 use shaketable_reports::{Style, outcomes_junit};
 
 use super::announcer::Announcer;
@@ -212,7 +212,7 @@ fn progress_line(scenarios: &[Scenario], state: &State, before: u64, elapsed: Du
 fn junit(done: &Hunted, exit: Exit) -> String {
     let names: Vec<&str> = done.grounds.iter().map(|scenario| scenario.name.as_str()).collect();
     let report = hunted_text(done, Style::Plain);
-    let conclusion = report.lines().last().unwrap_or_default();
+    let conclusion = hunt_conclusion(done);
     let mut tests = vec![(names.join(", "), exit, format!("{conclusion}\n\n{report}"))];
     for finding in done.prey.iter().filter(|finding| !finding.expected) {
         let name = format!("{}: {}", finding.protocol, finding.signature);

@@ -243,7 +243,10 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     let (checklist, parts) = (checklist(&swept.parts), swept.parts.clone());
     let mut summary = swept.judge(&mut cases);
     progress.finish();
-    cases.draw(summary.scenarios.iter_mut());
+    // The other outputs name the page of every violation.
+    let is_brief = args.format == Format::Human && !args.details.details && args.report.report.is_none();
+    let shown = checklist.shows_violations(&summary.scenarios);
+    cases.draw_some(summary.scenarios.iter_mut().zip(shown.into_iter().map(|is_shown| is_shown || !is_brief)));
     warn(&cases);
     if let (Some(file), Some(digests)) = (&args.digests, &cases.digests) {
         let line =

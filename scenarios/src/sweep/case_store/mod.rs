@@ -1,16 +1,18 @@
-//! Saves failing runs as case files: immediately, so that nothing is lost if the sweep is stopped,
-//! or with the results of a shard.
+//! Saves failing runs as case files, and writes their pages.
+//!
+//! A case is saved immediately, so that nothing is lost if the sweep is stopped, or else with the
+//! results of a shard.
+
+mod pages;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use shaketable_reports::{Side, Tested, command};
-use shaketable_sim::base::rng::Seed;
+use shaketable_reports::{Side, command};
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
-use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkKind};
 
 use super::confirmation::{self, Observed, Start};
 use crate::execution::repetition::Attempt;
@@ -19,18 +21,14 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::input;
 use crate::input::selection::Selection;
-use crate::output::atomic_file::{write_anew, write_atomic};
-use crate::output::own_files;
+use crate::output::atomic_file::write_anew;
 use crate::output::shell::quoted;
 use crate::runtime::{Cancelled, RunCost};
-use crate::scenario::files::read;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expect, Expected, Scenario, Strategy};
-use crate::trace::traced_run::record_for_page;
 
-/// Maximum number of violations of a sweep that get a page.
-pub(crate) const MOST_DRAWN: usize = 20;
+pub(crate) use pages::{Exhibit, MOST_DRAWN};
 
 /// Writes a failing run as a scenario file.
 pub(crate) type Render = fn(&Scenario, &Run<AnyService>, Observed) -> String;
@@ -63,18 +61,6 @@ enum Storage {
     InFiles(Map<(PathBuf, Side, String), PathBuf>),
     /// Cases stay with the results of a shard. `merge` writes the files that are needed.
     InResults,
-}
-
-/// A run to be shown on a page.
-pub(crate) struct Exhibit<'a> {
-    /// Whether the scenario's own protocol or the correct one ran.
-    pub(crate) side: Side,
-    /// The signature of the violation.
-    pub(crate) signature: &'a str,
-    /// Its seed.
-    pub(crate) seed: u64,
-    /// The command that reproduces it, unless it is to be derived.
-    pub(crate) reproduce: Option<&'a str>,
 }
 
 impl Cases {
@@ -212,77 +198,6 @@ impl Cases {
     /// Remembers the strategy with which a scenario found a violation, for its [page](Cases::draw).
     pub(crate) fn remember(&mut self, (scenario, strategy): (&str, Strategy), side: Side, signature: &str) {
         self.strategies.insert((scenario.to_owned(), side, signature.to_owned()), strategy);
-    }
-
-    /// Writes a page beside the cases for each reported violation of these scenarios, if its run
-    /// can be repeated.
-    pub(crate) fn draw<'t>(&mut self, scenarios: impl ExactSizeIterator<Item = &'t mut Tested>) {
-        let alone = scenarios.len() == 1;
-        // The failure of a changed case may be that of a variation, which its seed does not show.
-        let has_changed = |tested: &Tested| {
-            Remark::all(RemarkClass::Advice, &tested.coverage)
-                .iter()
-                .any(|remark| remark.kind == RemarkKind::ChangedCase)
-        };
-        let told = scenarios.filter(|tested| tested.is_told(alone) && !has_changed(tested)).flat_map(|tested| {
-            let name = tested.name.clone();
-            tested.violations.iter_mut().map(move |found| (name.clone(), found))
-        });
-        for (name, found) in told.take(MOST_DRAWN) {
-            let key = (name.clone(), found.side, found.signature.clone());
-            let strategy = self.strategies.get(&key).copied().unwrap_or_default();
-            let example = &found.example;
-            let kept = Exhibit {
-                side: found.side,
-                signature: &found.signature,
-                seed: example.seed,
-                reproduce: Some(&example.reproduce),
-            };
-            found.example.page = self.draw_one(Runner::UNLIMITED, Path::new(&name), strategy, &kept);
-        }
-    }
-
-    /// Writes a page about one run of a scenario or case. Returns its path, or `None` if that
-    /// fails.
-    pub(crate) fn draw_one(
-        &mut self,
-        runner: Runner<'_>,
-        path: &Path,
-        strategy: Strategy,
-        kept: &Exhibit<'_>,
-    ) -> Option<String> {
-        let scenario = self.loaded.get(&path.to_owned()).cloned().or_else(|| read(path, &self.tables, false).ok())?;
-        let scenario = scenario.by(strategy).ok()?;
-        let subject = Subject { scenario: &scenario, side: kept.side };
-        let mut run = record_for_page(runner, subject, Seed(kept.seed), &self.tables).ok()?;
-        if let Some(reproduce) = kept.reproduce {
-            reproduce.clone_into(&mut run.reproduce);
-        }
-        // The name of a case already describes the violation.
-        let stem = match (&scenario.recorded, kept.side) {
-            (Some(_), Side::Own) => input::stem(path),
-            _ => stem(&scenario.path, kept.side, kept.signature, kept.seed),
-        };
-        // The page belongs to its case, whose name has a number if another case had it first.
-        let stem = self.names.get(&(path.to_owned(), stem.clone())).cloned().unwrap_or(stem);
-        let namesakes = self.drawn.get_or_default(stem.clone());
-        let next = namesakes.len() + 1;
-        let file = self.folder.join(match *namesakes.get_or_insert_with(path.to_owned(), || next) {
-            1 => format!("{stem}.html"),
-            number => format!("{stem}-{number}.html"),
-        });
-        // The user may have named both the case and a file of their own after a ticket.
-        if scenario.recorded.is_some() && file.is_file() && !own_files::has_signature(&file) {
-            self.troubles.push(format!("did not replace {}, because it is not the page of a run", file.display()));
-            return None;
-        }
-        match write_atomic(&file, &run.page()) {
-            Ok(()) => Some(file.display().to_string()),
-            Err(error) => {
-                self.troubles.push(format!("could not write {}: {error}", file.display()));
-                None
-            }
-        }
     }
 
     /// Saves a run of a scenario's own protocol without replacing earlier cases. Returns its path.
