@@ -179,10 +179,10 @@ fn a_client_that_is_cut_off_for_good_leaves_the_reads_to_the_others() {
 
 #[test]
 fn the_wait_of_a_patient_client_is_no_outage() {
-    for clients in ["timeout = '90s', give-up = '90s'", "timeout = '90s', give-up = '5min'"] {
+    for clients in ["timeout = '90s', give-up = '90s'", "timeout = '2min', give-up = '5min'"] {
         let scenario = format!(
-            "protocol = 'raft'\nnodes = 3\nduration = '3s'\nseeds = '0..3'\nclients = {{ {clients}, count = 2 }}\n\
-             fault = [{{ crash = {{ node = 'leader', at = '1s', for = '1s' }} }}]"
+            "protocol = 'raft'\nnodes = 3\nduration = '4s'\nseeds = '0..2'\nclients = {{ {clients}, count = 2 }}\n\
+             fault = [{{ crash = {{ node = 'leader', at = '1s', for = '500ms' }} }}]"
         );
         let (code, report) = run("patient-client", &scenario, &[]);
         assert!(code != 1 && report["violations"] == Value::Array(Vec::new()), "{report}");

@@ -141,7 +141,7 @@ fn run_ends_with_the_violation_and_shrink_writes_a_page() {
     let (scenario, out) = (wrong(&folder, "directed/raft-votes-twice"), folder.to_str().expect("text"));
     let run = |more: &[&str]| shaketable(&[&["run", &scenario, "--seed=0", "--out", out], more].concat()).stdout;
     for (text, has_counters) in [(run(&[]), false), (run(&["--details"]), true)] {
-        assert!(text.ends_with("\nFAIL  1 of 1 run\n") && text.contains("\nnot hit") == has_counters, "{text}");
+        assert!(text.ends_with("\nFAIL  1 of 1 run failed\n") && text.contains("\nnot hit") == has_counters, "{text}");
     }
     let text = shaketable(&["shrink", &scenario, "--seed=0", "--runs=50", "--to", &format!("{out}/small.toml")]).stdout;
     assert!(text.ends_with(&format!("or open {out}/small.html\n")), "{text}");

@@ -82,7 +82,7 @@ pub(super) fn step(failure: &Failure<'_>, slice: &Chosen, row: &Row) -> Option<S
     }
     let recurs = reasons.iter().find_map(|it| if let Reason::Recurs(kind) = it { Some(*kind) } else { None });
     if let Some(count) = recurs.and_then(|kind| failure.stall.as_ref()?.count(failure, kind)) {
-        step.clauses[0] = format!("{count}: {}", step.clauses[0]);
+        step.clauses[0] = format!("{count}, last: {}", step.clauses[0]);
     }
     if reasons.contains(&Reason::LastProgress) {
         step.clauses[0] = format!("{}: {}", narration::last_progress(failure), step.clauses[0]);

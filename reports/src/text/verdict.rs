@@ -72,17 +72,19 @@ pub(crate) fn of_sweep(summary: &Summary) -> String {
 
 /// Counts the results of some scenarios.
 pub(crate) fn of_scenarios(all: &[&Tested]) -> String {
-    let bad = Vec::from_iter(all.iter().filter(|scenario| !scenario.outcome.is_good()));
-    let (scenarios, runs) = (counted(all.len() as u64, "scenario"), counted(runs(all), "run"));
+    let bad = Vec::from_iter(all.iter().copied().filter(|scenario| !scenario.outcome.is_good()));
+    // In `ci`, the fresh seeds of a scenario have a result of their own.
+    let count = |scenarios: &[&Tested]| Set::from_iter(scenarios.iter().map(|scenario| &scenario.name)).len() as u64;
+    let (scenarios, runs) = (counted(count(all), "scenario"), counted(runs(all), "run"));
     let text = match all {
         [] => "no scenario ran".to_owned(),
-        [_] if bad.is_empty() => format!("{runs}: {}", passes(all)),
+        _ if bad.is_empty() && count(all) == 1 => format!("{runs}: {}", passes(all)),
         _ if bad.is_empty() => format!("{runs} of {scenarios}: {}", passes(all)),
         [only] => of_failed_scenario(only),
         _ if bad.iter().all(|scenario| scenario.misses_only_bounds()) => {
-            format!("{} of {scenarios} missed a bound; no other check failed in {runs}", grouped(bad.len() as u64))
+            format!("{} of {scenarios} missed a bound; no other check failed in {runs}", grouped(count(&bad)))
         }
-        _ => format!("{} of {scenarios} did not pass, in {runs}", grouped(bad.len() as u64)),
+        _ => format!("{} of {scenarios} did not pass, in {runs}", grouped(count(&bad))),
     };
     text + &uncounted(all)
 }
@@ -110,7 +112,7 @@ fn of_failed_scenario(scenario: &Tested) -> String {
         (Outcome::Violated, seeds) if scenario.misses_only_bounds() => {
             format!("{} missed a bound; no other check failed", some(seeds))
         }
-        (Outcome::Violated, seeds) => some(seeds),
+        (Outcome::Violated, seeds) => format!("{} failed", some(seeds)),
         (Outcome::Inconclusive, _) => format!("no verdict in {}", some(seeds(&scenario.inconclusive))),
         (Outcome::AssumptionExceeded, _) => format!("assumption exceeded in {}", some(seeds(&scenario.exceeded))),
         _ => format!("{} in {runs}", result_word(scenario).text),

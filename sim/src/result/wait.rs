@@ -99,9 +99,9 @@ impl Waiter {
         pause
     }
 
-    /// Excludes the time since `start`, if a request is in flight. Returns how much that is.
+    /// Excludes the time since `start` from the open wait. Returns how much that is.
     pub(crate) fn skip_since(&mut self, start: Instant, now: Instant) -> Span {
-        let Some(since) = self.since.filter(|_| self.pending > 0) else { return Span::ZERO };
+        let Some(since) = self.since else { return Span::ZERO };
         let skipped = now.since(start.max(self.failed));
         (self.since, self.failed) = (Some(since + skipped), self.failed + skipped);
         skipped

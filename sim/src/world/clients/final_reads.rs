@@ -43,22 +43,26 @@ impl Core<'_> {
         stated.min(share).max(attempt_time(FIRST_TIMEOUT, self.now.since(since)))
     }
 
-    /// Returns how long a client waits for an attempt at an operation after the duration, whose
+    /// Returns how long a client waits for an attempt after the heal or the duration, when its
     /// [patience](Core::patience) may exceed the stated one.
     #[cold]
     pub(super) fn late_timeout(&self, client: ClientId, operation: usize, invoked: Instant) -> Span {
         let stated = self.plan.clients.timeout;
         if !self.may_repeat(operation) {
-            Span::MAX
-        } else if self.judge.borrow().is_auditing() {
-            attempt_time(stated.min(FIRST_TIMEOUT), self.now.since(invoked))
-        } else if invoked >= Instant::ZERO + self.plan.duration && self.hosted.is_none() {
-            // This request only tests the recovery, which a flood of attempts must not prevent.
-            let waited = self.now.since(self.clients[client.index()].unserved_since.unwrap_or(self.now));
-            attempt_time(stated, waited).min(FIRST_TIMEOUT).max(stated)
-        } else {
-            stated
+            return Span::MAX;
         }
+        if self.judge.borrow().is_auditing() {
+            return attempt_time(stated.min(FIRST_TIMEOUT), self.now.since(invoked));
+        }
+        // A flood of attempts must not prevent the recovery. A measured request keeps its stated
+        // timeout for a quarter of the bound.
+        let waited = self.now.since(self.clients[client.index()].unserved_since.unwrap_or(self.now));
+        let is_measured = invoked < Instant::ZERO + self.plan.duration;
+        let is_early = self.healed_at().is_none() || waited.times(4) < self.cluster().recovery_bound();
+        if self.hosted.is_some() || (is_measured && is_early) {
+            return stated;
+        }
+        attempt_time(stated, waited).min(FIRST_TIMEOUT).max(stated)
     }
 }
 

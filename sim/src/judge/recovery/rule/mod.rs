@@ -70,7 +70,7 @@ struct Entry {
 }
 
 impl Entry {
-    /// Excludes the time in which all requests in flight were too old to count.
+    /// Excludes the time in which no attempt was recent enough to count.
     #[inline]
     fn skip_silence(&mut self, now: Instant) {
         if now > self.asked_until {
@@ -108,6 +108,8 @@ impl Rule {
     /// choice, because another attempt might have succeeded.
     pub(in crate::judge) fn limit_attempts(&mut self, limit: Span) {
         self.attempt_limit = Some(limit);
+        let is_served = |entry: &&mut Entry| matches!(entry.party, Party::Class { .. } | Party::Client(_));
+        self.entries.iter_mut().filter(is_served).for_each(|entry| entry.asked_until = Instant::ZERO);
     }
 
     #[inline]

@@ -211,3 +211,16 @@ fn the_wait_of_a_patient_client_counts_only_while_its_attempts_are_recent() {
     assert_eq!(rule.request(client, false, at(200)), at(202));
     assert_eq!(rule.deadline().map(|(deadline, _)| deadline), Some(at(202)));
 }
+
+#[test]
+fn a_class_does_not_wait_while_its_patient_client_is_busy_with_the_other() {
+    let (client, at) = (ClientId::at(0), Instant::nanos);
+    let mut rule = Rule::new(Instant::ZERO, Span::nanos(6), Span::nanos(100), 1, 0);
+    rule.release(Party::Change);
+    rule.limit_attempts(Span::nanos(2));
+    rule.request(client, true, at(0));
+    rule.demand(false, client, at(1));
+    rule.succeed(client, at(90));
+    assert_eq!(rule.request(client, false, at(90)), Instant::MAX);
+    assert_eq!(rule.deadline(), None);
+}
