@@ -104,7 +104,7 @@ fn answers_that_no_lease_gave_are_not_excused_by_a_clock_sampled() {
     let mut drawn = 0;
     for seed in 0..count {
         let text = shaketable(&["replay", "--full", path.to_str().expect("text"), "--seed", &seed.to_string()]).stdout;
-        let Some(told) = text.lines().skip_while(|line| *line != "  counterexample").nth(1) else { continue };
+        let Some(told) = text.lines().find_map(|line| line.strip_prefix("FAIL  ")) else { continue };
         let culprit = told.split_whitespace().skip(1).take(4).collect::<Vec<_>>().join(" ");
         assert!(text.lines().any(|line| line.contains(&culprit) && line.ends_with("╡ ✗")), "{seed}: {culprit}\n{text}");
         drawn += 1;
@@ -128,7 +128,8 @@ fn each_verdict_is_the_one_that_its_scenario_explains() {
         let text = std::fs::read_to_string(&path).expect("text");
         let expected = text.lines().next().and_then(|line| line.strip_prefix("# exit ")).expect("a first line");
         let (code, signature) = expected.split_once(' ').unwrap_or((expected, ""));
-        let output = shaketable(&["run", path.to_str().expect("text"), "--out", out.to_str().expect("text")]);
+        let output =
+            shaketable(&["run", path.to_str().expect("text"), "--details", "--out", out.to_str().expect("text")]);
         if output.code != code.parse().ok() || !(output.stdout.contains(signature) || output.stderr.contains(signature))
         {
             wrong.push(format!("{}: exit {:?}, not {expected}\n{}", path.display(), output.code, output.stdout));

@@ -380,7 +380,7 @@ fn a_run_and_its_history_have_the_same_verdict_sampled() {
             // On the same object, the culprit is the same too. The run's explanation names it
             // first.
             let finding = &checked["files"][0]["findings"][0];
-            let story = run.stdout.lines().skip_while(|line| *line != "  counterexample").nth(1).unwrap_or_default();
+            let story = run.stdout.lines().find(|line| line.starts_with("FAIL  ")).unwrap_or_default();
             if let (Some(key), Some(culprit)) = (finding["key"].as_str(), finding["culprit"]["process"].as_str())
                 && story.contains(&format!(" {key} "))
             {

@@ -203,5 +203,5 @@ fn where_nothing_was_finished_nothing_is_as_expected() {
     let output = shaketable(&["ci", &dir, "--for", "0s"]);
     assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
     assert!(output.stdout.contains("no scenario finished"), "{}", output.stdout);
-    assert!(!output.stdout.contains("PASS  "), "{}", output.stdout);
+    assert!(output.stdout.lines().last().is_some_and(|line| line.starts_with("INCONCLUSIVE  ")), "{}", output.stdout);
 }

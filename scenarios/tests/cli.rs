@@ -148,7 +148,7 @@ fn an_interrupt_keeps_what_is_done() {
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.signal(), Some(2));
     let stdout = String::from_utf8(output.stdout).expect("text");
-    assert!(stdout.contains("crashes.toml") && stdout.contains("interrupted"), "{stdout}");
+    assert!(stdout.contains("crashes.toml") && stdout.contains("\nINTERRUPTED  "), "{stdout}");
 }
 
 #[test]
@@ -359,5 +359,5 @@ fn a_file_name_sends_no_command_to_the_terminal() {
     let json = command(&["run", name, "--format=json"]).current_dir(&directory).output().expect("it runs").stdout;
     assert_eq!(serde_json::from_slice::<serde_json::Value>(&json).expect("JSON")["scenarios"][0]["name"], name);
     let coloured = output(&["run", name, "--color=always"]);
-    assert!(coloured.contains("\x1b[32mpass") && !coloured.contains("\x1b[2J"), "{coloured:?}");
+    assert!(coloured.contains("\x1b[32mPASS") && !coloured.contains("\x1b[2J"), "{coloured:?}");
 }

@@ -85,7 +85,7 @@ fn expect(directory: &Path, line: &str, code: i32) -> String {
 }
 
 fn case_in(report: &str) -> &str {
-    let command = report.lines().find(|line| line.starts_with("reproduce:")).expect("a command");
+    let command = report.lines().find(|line| line.starts_with("  next ")).expect("a command");
     command.rsplit(' ').next().expect("a path")
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::common::{ROOT, assert_contains, command, file, files, folder, json_in, shaketable};
+use crate::common::{ROOT, assert_contains, command, command_as_typed, file, files, folder, json_in, shaketable};
 
 /// The most steps, unless the violation and its figure mention more.
 const MAX_STEPS: usize = 13;
@@ -179,7 +179,7 @@ fn a_stall_numbers_the_events_that_recur_with_their_counts() {
         let counted = Vec::from_iter(steps.iter().filter(|step| step.contains(part) && step.contains(" times on ")));
         assert!(counted.len() == 1 && counted[0].starts_with(&format!("{count} times on n2 and n3")), "{steps:#?}");
     }
-    assert!(screen(name, 0).lines().nth(1).is_some_and(|line| line.starts_with("  remains     crash n1")));
+    assert!(screen(name, 0).contains("  fault    crash n1"));
     assert!(screen(name, 0).contains("The check fails 4s after the heal"));
 }
 
@@ -191,11 +191,8 @@ fn a_figure_of_several_groups_shows_no_single_role() {
 
 #[test]
 fn the_headline_doubts_the_unsynced_copy_of_a_crashed_node() {
-    assert!(
-        screen("negative/directed/paxos-acks-before-sync", 0)
-            .replace("\n               ", "")
-            .contains("n3 (down, and unsynced)")
-    );
+    let result = json_in(Path::new(ROOT), "replay scenarios/negative/directed/paxos-acks-before-sync.toml --seed=0");
+    assert!(result["figure"]["title"].to_string().contains("n3 (down, and unsynced)"), "{result}");
 }
 
 #[test]
@@ -208,10 +205,29 @@ fn every_view_of_raft_says_term() {
 }
 
 #[test]
-fn the_report_of_a_long_run_offers_to_shrink_it() {
-    let out = format!("--out={}", folder("shrink-offer").display());
-    let report = shaketable(&["run", "scenarios/negative/paxos-forgets-promise.toml", &out]).stdout;
-    assert!(report.contains("shaketable shrink scenarios/negative/paxos-forgets-promise.toml --seed 0"), "{report}");
+fn the_next_commands_lead_from_a_failure_to_an_accepted_fix() {
+    let directory = folder("next-commands");
+    let scenario = |protocol: &str| {
+        let faults = "fault = [{ isolate = { node = 'leader', every = '1s', for = '500ms' } }]";
+        let raft = "raft = { elections = 'plain', election-timeout = ['150ms', '160ms'] }";
+        file(&directory, "s.toml", &format!("protocol = '{protocol}'\nnodes = 3\nseeds = '0..3'\n{raft}\n{faults}"))
+    };
+    let run = |line: &str| {
+        let output =
+            command_as_typed(&Vec::from_iter(line.split(' '))).current_dir(&directory).output().expect("it runs");
+        String::from_utf8(output.stdout).expect("text")
+    };
+    scenario("raft/votes-twice");
+    let mut commands = vec!["run s.toml".to_owned()];
+    while !commands[commands.len() - 1].starts_with("regress refresh") {
+        let report = run(&commands[commands.len() - 1]);
+        let next =
+            report.lines().find(|line| line.starts_with("  next ")).and_then(|line| line.split_once(": shaketable "));
+        commands.push(next.unwrap_or_else(|| panic!("{commands:?}\n{report}")).1.to_owned());
+        assert!(commands.len() <= 6, "{commands:?}");
+    }
+    scenario("raft");
+    assert_contains(&run(&commands[commands.len() - 1]), &["now expects a pass"]);
 }
 
 /// Returns the cells of the last frame that are not empty.
@@ -265,9 +281,9 @@ fn an_unconfirmed_read_has_the_step_of_its_arrival_and_no_history_of_the_log() {
 
 #[test]
 fn a_vote_of_another_term_is_not_disputed() {
-    let screen = screen("negative/raft-votes-twice", 0);
-    let head = screen.split("\n\n").next().unwrap_or_default();
-    assert!(head.contains("term 4") && !head.contains("term 3"), "{screen}");
+    let result = json_in(Path::new(ROOT), "replay scenarios/negative/raft-votes-twice.toml --seed=0");
+    let title = result["figure"]["title"].to_string();
+    assert!(title.contains("term 4") && !title.contains("term 3"), "{title}");
 }
 
 #[test]

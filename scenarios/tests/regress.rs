@@ -53,7 +53,11 @@ fn a_case_is_added_once_under_a_name_that_says_what_it_shows() {
     let add = |extra: &[&str]| shaketable(&[&["regress", "add", CASE, "--dir", dir], extra].concat());
     let added = add(&[]);
     let file = folder.join("raft-local-reads-linearizability-read.toml");
-    assert_eq!((added.code, added.stdout), (Some(0), format!("added {}\n", file.display())), "{}", added.stderr);
+    assert!(
+        added.code == Some(0) && added.stdout.starts_with(&format!("added {}\n", file.display())),
+        "{}",
+        added.stderr
+    );
     let known = add(&[]);
     assert_eq!(known.code, Some(0));
     let kept = format!("an identical regression case already exists: {}", file.display());

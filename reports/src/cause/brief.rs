@@ -139,15 +139,26 @@ fn describe_handler(failure: &Failure<'_>, reasons: &[Reason], row: &Row, step: 
     for reason in reasons {
         step.clauses.extend(clause(failure, *reason, row.event));
     }
+    step.clauses.extend((row.mark == Mark::Crash).then(|| "crashes during this step".to_owned()));
     step.clauses.extend(losses(failure, row.event));
     step.clauses.dedup();
     step.essential = step.clauses.len();
     // The disputed data already stands for the writes and the new state.
     let is_new = |effect: &&String| changes.is_empty() || effect.starts_with("sends ");
-    let effects = row.effects.iter().filter(is_new).filter(|it| !it.starts_with('[') && !it.contains(" loses "));
+    let effects = row
+        .effects
+        .iter()
+        .filter(is_new)
+        .filter(|it| !it.starts_with('[') && !it.contains(" loses ") && !it.ends_with(" here"));
     let mut effects = Vec::from_iter(effects.map(|effect| without_contents(effect)));
-    if reasons.contains(&Reason::Elected) {
-        effects.retain(|effect| !effect.starts_with("becomes leader"));
+    for reason in reasons {
+        match reason {
+            Reason::Elected => effects.retain(|effect| !effect.starts_with("becomes leader")),
+            Reason::Served(_) | Reason::Answered(_) => effects.retain(|effect| !effect.starts_with("replies ")),
+            // Its messages keep a loop going.
+            Reason::Recurs(_) => effects.compact_sort_by_key(|effect| !effect.starts_with("sends ")),
+            _ => {}
+        }
     }
     // Two clauses that begin with the same verb and object say the same.
     let is_same = |one: &str, other: &str| one.split(' ').take(2).eq(other.split(' ').take(2));

@@ -10,6 +10,7 @@ use super::columns::wrap_words;
 use super::figure::{figure, in_one_band};
 use super::lanes::{Bar, Lanes, lanes};
 use super::mark::Mark;
+use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, NONDETERMINISTIC, Next, add_divergence};
 use super::screen::Screen;
 use super::states::states;
@@ -119,13 +120,15 @@ impl ReplayReport<'_> {
             return synopsis;
         }
         if let Some(recording) = self.recording {
+            let columns = Some(line_width(usize::MAX)).filter(|terminal| *terminal < usize::MAX).unwrap_or(WIDTH);
             screen.data(causal_slice(recording, columns, style));
             let shown = recording.violation().and_then(|violation| violation.event);
             screen.data(shown.map_or_default(|event| states(recording, event, columns, style)));
         }
         let (lead, logs) = violation.story.split_at(self.lead_lines.unwrap_or(usize::MAX).min(violation.story.len()));
         screen.data(self.facts(logs.strip_prefix(&[String::new()]).unwrap_or(logs), style));
-        Synopsis::of_story(&violation.signature(), lead, &[])
+        let faults = if self.lead_lines.is_some() { &self.replayed.faults[..] } else { &[] };
+        Synopsis::of_story(&violation.signature(), lead, if faults.len() <= MAX_UNTESTED { faults } else { &[] })
     }
 
     /// Returns the identity, the timeline and the figures of the run.

@@ -78,7 +78,9 @@ impl Synopsis {
         synopsis.evidence.retain(|line| !is_shown(line) && !SECONDARY.iter().any(|start| line.starts_with(start)));
         synopsis.history = history(recording, explanation, &operations);
         synopsis.faults = vec![fault_line(explanation)];
-        synopsis.lead = explanation.summary.lead.clone();
+        // No single step shows a missing event, or a wait.
+        let is_about_step = !["sequence/", "liveness/"].iter().any(|check| signature.starts_with(check));
+        synopsis.lead = explanation.summary.lead.clone().filter(|_| is_about_step);
         synopsis
     }
 
@@ -159,8 +161,11 @@ fn history(recording: &Recording, explanation: &Explanation, operations: &[&Oper
         rows.extend((index >= omitted || is_culprit).then_some((operation.from, row)));
     }
     for row in explanation.rows.iter().filter(|_| !operations.is_empty()) {
-        if let Some(step) = row.brief.as_ref().filter(|step| step.is_fault) {
-            let cells = [&*row.time, "", &step.clauses[0], ""].map(visible);
+        if let Some(step) =
+            row.brief.as_ref().filter(|step| step.is_fault && (!step.is_of_node || row.mark == cause::Mark::Crash))
+        {
+            let [node, action] = if step.is_of_node { [&step.node, "crashes"] } else { ["", &step.clauses[0]] };
+            let cells = [&*row.time, node, action, ""].map(visible);
             rows.push((row.event, HistoryRow { cells, tint: Tint::Doubtful }));
         }
     }

@@ -45,10 +45,13 @@ pub fn what_held(scenarios: &[&Coverage]) -> String {
         parts.push("the bounds were met".to_owned());
     }
     let recovered = scenarios.iter().zip(&held).filter(|(_, own)| own.contains(&&PropertyId::SERVICE));
-    if let faults @ 1.. = recovered.map(|(coverage, _)| coverage.faults_acted).sum() {
-        parts.push(format!("recovered from {}", counted(faults, "fault")));
+    let checks = if parts.is_empty() { "no check failed".to_owned() } else { parts.join(", ") };
+    let all = scenarios.iter().map(|coverage| coverage.faults_acted).sum();
+    match recovered.map(|(coverage, _)| coverage.faults_acted).sum() {
+        0 if all == 0 => checks,
+        0 => format!("{checks}, under {}", counted(all, "fault")),
+        faults => format!("{checks}, recovered from {}", counted(faults, "fault")),
     }
-    if parts.is_empty() { "no check failed".to_owned() } else { parts.join(", ") }
 }
 
 /// Returns the properties that have held in some run, and were broken in none.

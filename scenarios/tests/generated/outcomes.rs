@@ -100,7 +100,7 @@ fn a_sweep_counts_the_results_of_its_replays_sampled() {
         assert_eq!(of_json(&output(&directory, "run s.toml --jobs 3 --format json").1), tally, "{directory:?}");
         (1..=shards)
             .for_each(|shard| drop(output(&directory, &format!("run s.toml --shard {shard}/{shards} --out shards"))));
-        assert_eq!(output(&directory, "merge shards --junit merge.xml"), (code, text), "{directory:?}");
+        assert_eq!(output(&directory, "merge shards --junit merge.xml --details"), (code, text), "{directory:?}");
         assert_eq!(of_json(&output(&directory, "merge shards --format json").1), tally, "{directory:?}");
         let [run, merged] =
             ["run.xml", "merge.xml"].map(|name| fs::read_to_string(directory.join(name)).expect("a file"));

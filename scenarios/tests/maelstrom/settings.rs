@@ -86,7 +86,7 @@ fn a_saved_case_without_the_table_keeps_the_first_revision() {
 
 /// Returns the saved case that a report names.
 pub(super) fn reproduced(report: &str) -> &str {
-    let line = report.lines().find(|line| line.starts_with("reproduce:")).expect("a command");
+    let line = report.lines().find(|line| line.starts_with("  next ")).expect("a command");
     line.split_once(" replay ").expect("a replay").1
 }
 

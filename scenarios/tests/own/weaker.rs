@@ -204,7 +204,7 @@ fn convergence_is_checked_however_the_scenario_ends() {
     for (old, new) in [(heal, ""), ("until   = \"3s\"", ""), ("until   = \"3s\"", "until = \"4s\"")] {
         assert!(full.contains(old));
         let (code, text) = says(&with_scenario("any-end", &full.replace(old, new)), &["run", "s.toml"]);
-        assert!(code == 1 && text.contains("  invariant/convergence"), "{text}");
+        assert!(code == 1 && text.contains("check invariant/convergence"), "{text}");
     }
     let disabled = with_scenario("not-checked", &format!("{full}invariants = 'none'"));
     let (result, why) = result(&disabled, "invariant/convergence");

@@ -37,7 +37,7 @@ fn exposes(kind: &str, keys: &str, client: &str, defect: &str) -> Project {
         let args = ["run", "s.toml", "--seeds=0..2", "--twice", "--jobs=1", "--digests=digests"];
         let text = project.expect(&[&args[..], &["--snapshot-memory", memory]].concat(), 0);
         assert_eq!(text.contains("note: restored"), memory != "0", "{text}");
-        assert!(text.contains("2 with effective faults") && !text.contains("ran differently"), "{text}");
+        assert!(text.contains(" 2 faults\n") && !text.contains("ran differently"), "{text}");
         read("digests")
     });
     assert_eq!(without, with);

@@ -24,6 +24,10 @@ fn crashing(mode: &str) -> String {
     )
 }
 
+fn first_lines_of_finding(report: &str) -> String {
+    Vec::from_iter(report.lines().skip_while(|line| !line.starts_with("FAIL  ")).take(10)).join("\n")
+}
+
 /// Asserts that a report has these parts, in this order.
 #[track_caller]
 fn assert_order(report: &str, parts: &[&str]) {
@@ -93,8 +97,10 @@ fn a_hunt_names_the_decisive_call_in_its_first_lines() {
     let hunted = project.command(&["hunt", "s.toml", "--strategy=file", "--runs=1", "--quiet"]).stdout;
     let replayed = project.command(&["replay", "s.toml", "--seed=0"]).stdout;
     for text in [hunted, replayed] {
-        let first: Vec<&str> = text.lines().take(10).collect();
-        assert_order(&first.join("\n"), &["blocked call: worker: `stuck ask work`", "to server:7000: no response"]);
+        assert_order(
+            &first_lines_of_finding(&text),
+            &["blocked call: worker: `stuck ask work`", "to server:7000: no response"],
+        );
     }
 }
 
@@ -112,7 +118,7 @@ fn a_failed_test_names_a_restart_loop_in_its_first_lines() {
              [[fault]]\nkill = {{ node = 'db', at = '1s', for = '100ms' }}\n"
         );
         let replayed = project.expect(&["replay", &file(&project.0, "s.toml", &scenario), "--seed=0"], 1);
-        replayed.lines().take(10).collect::<Vec<_>>().join("\n")
+        first_lines_of_finding(&replayed)
     };
     assert_order(&first_lines("false"), &["restart loop: db exited with code 1 after", "FATAL: the lock is empty"]);
     let recovered = first_lines("[ $starts = 6 ]");

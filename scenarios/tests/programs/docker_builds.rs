@@ -156,7 +156,7 @@ fn a_hunt_of_an_image_that_is_older_than_its_sources_does_not_pass() {
     let hunt = "hunt . --strategy=file --runs=1 --from=0";
     host.expect(&format!("{hunt} --build"), 0);
     host.shell("echo edited >lax");
-    assert_has(&host.expect(hunt, 3), &["reason the image `app-web` is older than lax", "inconclusive: no verdict"]);
+    assert_has(&host.expect(hunt, 3), &["reason the image `app-web` is older than lax", "INCONCLUSIVE no verdict"]);
 }
 
 #[test]

@@ -68,9 +68,7 @@ fn a_missing_sync_is_caught_and_the_report_lists_what_was_lost() {
         [("no-sync", "writes to k"), ("no-msync", "write to k"), ("no-directory-sync", "rename next to k")]
     {
         let report = run(&project, style, "ext4", &[crash("lose-unsynced", r#"at = "800ms""#)], 1);
-        for expected in
-            ["check linearizability", "a power loss of n1 at 800ms undid", lost, "ext4 with default options"]
-        {
+        for expected in ["  linearizability/", "a power loss of n1 at 800ms undid", lost, "ext4 with default options"] {
             assert!(report.contains(expected), "{report}");
         }
         run(&project, style, "ext4", &[crash("keep-unsynced", r#"at = "800ms""#)], 0);

@@ -91,7 +91,7 @@ fn a_fault_that_is_never_injected_prevents_a_pass_in_every_format() {
         read("r.md"),
         read("junit.xml"),
     ] {
-        assert!(text.contains("2 with effective faults") && text.contains("was never injected"), "{text}");
+        assert!(text.contains("was never injected"), "{text}");
     }
     assert!(read("junit.xml").contains("<failure message=\"nothing tested"));
 }

@@ -6,7 +6,7 @@ use std::os::unix::fs::symlink;
 use serde_json::{Value, json};
 
 use super::exit_codes::{NOTHING_FOUND, assert_exit};
-use super::harnesses::{FAILED, Harness, KILL, SCENARIO, TEMPLATES};
+use super::harnesses::{Harness, KILL, SCENARIO, TEMPLATES};
 use crate::common::file;
 
 const IDLE: &str = "reporter setup; sleep infinity";

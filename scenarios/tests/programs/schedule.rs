@@ -250,7 +250,7 @@ fn a_server_that_first_responds_after_the_heal_is_not_tested() {
         let clients = format!("pause = '90ms'\nstart = '{start}s'");
         let project = busy_store(&format!("late-start-{delay}"), &format!("sleep {delay}"), &clients);
         let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=2"], if is_late { 4 } else { 3 });
-        assert_eq!(text.contains("the first response comes at 7"), is_late, "{text}");
+        assert_eq!(text.contains("because they end at 6s, and the first response comes at"), is_late, "{text}");
     }
 }
 

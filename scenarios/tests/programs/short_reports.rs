@@ -57,7 +57,7 @@ fn the_long_output_of_a_broken_suite_does_not_hide_its_reason() {
     let project = suite_verdicts::project("short-broken", &[]);
     file(&project.0, "tests.sh", "seq 99; echo no such module; exit 1");
     let report = hunt(&project, &suite_verdicts::without("patterns"), "--runs=1", 3);
-    assert_has(&report, &["it fails without faults", "no such module", "inconclusive: no verdict in 1 run"]);
+    assert_has(&report, &["it fails without faults", "no such module", "INCONCLUSIVE no verdict in 1 run"]);
 }
 
 const SERVICE: &str = "protocol = 'program'\nduration = '10s'\n[program]\ndiscovery.enabled = false\n\
@@ -79,7 +79,7 @@ fn a_failed_test_shows_the_new_error_of_its_service() {
     file(&project.0, "api.sh", script);
     let scenario = format!("{SERVICE}test.after = 'false'\n{KILL}");
     let report = project.expect(&["replay", &file(&project.0, "s.toml", &scenario), "--seed=0"], 1);
-    let lead = report.split("\n\n").next().unwrap_or_default();
+    let lead = report.split("\n\n").find(|part| part.starts_with("FAIL  ")).unwrap_or_default();
     assert!(lead.contains("api logs: cache not available") && !lead.contains("cannot tune"), "{report}");
 }
 

@@ -197,12 +197,12 @@ fn the_summary_counts_the_faults_that_tests_survive() {
     let project = project("survived", &[]);
     file(&project.0, "s.toml", &without("patterns"));
     for (tries, row, end) in
-        [(2, "2 of 2 0 2", " runs\n"), (1, "2 of 2 0 0", " runs; nothing retried: no test survived a lost response\n")]
+        [(2, "2 of 2 0 2", " runs: "), (1, "2 of 2 0 0", " runs; nothing retried: no test survived a lost response: ")]
     {
         write_tests(&project, &[&format!("export TRIES={tries}"), "t sets 'post /set/a?1 && post /set/b?1'"]);
         let report = one_screen(&project.0, "hunt s.toml --from=0 --runs=9", 0);
         assert_has(&report, &[&format!("tried failed survived lost responses {row}")]);
-        assert!(report.ends_with(end), "{report}");
+        assert!(report.contains(end) && !report.contains("isolation"), "{report}");
     }
 }
 

@@ -223,14 +223,14 @@ fn with_service(name: &str, main: &str, driver: &str, check: &str) -> (Project, 
 fn a_killed_final_command_starts_again() {
     let main = "if mkdir /data/once; then sleep 4; exit 1; fi";
     let (project, scenario) = with_service("again", main, "", "sleep 2; exit 7");
-    assert_has(&project.run(&scenario, 1), &["command/eventually_a", "code 7", "detected at 6."]);
+    assert_has(&project.run(&scenario, 1), &["command/eventually_a", "code 7", "seed 0, at 6"]);
 }
 
 #[test]
 fn a_disk_error_excuses_drivers_but_not_final_commands() {
     let (project, scenario) = with_service("disk", ":", "sleep 1; echo x >/data/x", "test -s /data/x");
     let fault = "[[fault]]\nfull-disk = { node = 'app', at = '500ms', for = '1s' }";
-    assert_has(&project.run(&(scenario + fault), 1), &["check command/eventually_a"]);
+    assert_has(&project.run(&(scenario + fault), 1), &["  command/eventually_a"]);
 }
 
 #[test]

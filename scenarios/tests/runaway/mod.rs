@@ -172,7 +172,10 @@ fn results_do_not_depend_on_threads_or_restarts() {
 
 fn a_runaway_test_fails_and_others_pass() {
     let folder = folder("runaway-harness", &scenario("task", RECURSION, ""));
-    assert_has(&stdout(&folder, "", 101), &["runaway/stack-overflow", "reproduce: cargo test", "1 passed; 1 failed"]);
+    assert_has(
+        &stdout(&folder, "", 101),
+        &["runaway/stack-overflow", "see the steps: cargo test", "1 passed; 1 failed"],
+    );
     let expect = "[expect]\nverdict = { violation = \"runaway/stack-overflow\" }\n";
     common::file(&folder, "scenarios/bad.toml", &(scenario("task", RECURSION, "") + expect));
     assert_has(&stdout(&folder, "", 0), &["2 passed"]);

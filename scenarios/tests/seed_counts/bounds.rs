@@ -22,11 +22,11 @@ fn a_hunt_says_that_it_has_not_tested_a_bound() {
 }
 
 #[test]
-fn ci_begins_with_the_failure_and_counts_it_once() {
+fn ci_ends_with_the_failure_and_counts_it_once() {
     let directory = project("ci", BOUNDED);
     let report = text(&directory, "ci s.toml --junit junit.xml", 1);
-    assert!(report.contains("  liveness/outage") && !report.contains("messages-sent"), "{report}");
-    assert_has(&report, &["p99", "violated in 2 of 2"]);
+    assert!(report.contains("check liveness/outage") && !report.contains("messages-sent"), "{report}");
+    assert_has(&report, &["missed a bound in 2 of 2"]);
     let junit = fs::read_to_string(directory.join("junit.xml")).expect("it was written");
     assert_eq!(junit.matches("<failure").count(), 1, "{junit}");
     assert_ne!(check(&row(&directory, "run s.toml"), "liveness")["result"], "violated");
@@ -54,7 +54,7 @@ fn a_case_follows_the_bounds_of_its_scenario() {
         let row = row(&directory, "run s.toml");
         let case = row["violations"][0]["reproduce"].as_str().and_then(|line| line.split(' ').next_back());
         text(&directory, &format!("regress add {} --dir regressions", case.expect("a case")), 0);
-        assert_has(&text(&directory, "regress run --dir regressions", 0), &["still fails exactly"]);
+        assert_has(&text(&directory, "regress run --dir regressions", 0), &["still fails; reproduced exactly"]);
         for (old, new) in edits {
             file(&directory, "s.toml", &scenario.replace(old, new));
             let result = json_in(&directory, "regress run --dir regressions");

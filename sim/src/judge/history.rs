@@ -79,6 +79,8 @@ fn properties(cluster: &Cluster<'_>, is_of_workload: bool) -> Vec<PropertyId> {
         // The replicas of other protocols are compared directly.
         Some(EVENTUAL) if cluster.programs.is_none() => {}
         Some(name) => properties.push(PropertyId { check: CheckKind::Consistency, name: name.to_owned().into() }),
+        // The operations only start the commands.
+        None if cluster.has_test_commands() => {}
         None if cluster.history.has_transactions() => properties.push(PropertyId::whole(CheckKind::Isolation)),
         None if is_of_workload => {}
         None => properties.push(PropertyId::whole(CheckKind::Linearizability)),
