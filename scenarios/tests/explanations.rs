@@ -35,8 +35,8 @@ fn a_missing_sync_is_explained_by_the_acknowledgement() {
 
 /// Returns the explanation of a directed scenario in a terminal of this width.
 fn screen(path: &Path, columns: &str) -> String {
-    let output = command(&["replay", "--seed=0"]).arg(path).env("COLUMNS", columns).output().unwrap();
-    String::from_utf8(output.stdout).unwrap()
+    let output = command(&["replay", "--seed=0"]).arg(path).env("COLUMNS", columns).output().expect("it runs");
+    String::from_utf8(output.stdout).expect("text")
 }
 
 #[test]
