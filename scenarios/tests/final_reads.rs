@@ -208,3 +208,13 @@ fn invariants_about_writes_are_open_if_the_clients_only_read() {
         }
     }
 }
+
+#[test]
+fn clients_that_wait_for_a_dead_node_have_not_observed_a_recovery() {
+    let scenario = "protocol = 'transactions'\nduration = '2s'\nseeds = '0..1'\n\
+        clients = { count = 2, timeout = '2min', give-up = '5min' }\n\
+        fault = [{ crash = { node = 'leader', at = '1s', permanent = true } }]";
+    let (_, report) = run("dead-node", scenario, &[]);
+    let liveness = report["checks"].as_array().unwrap().iter().find(|check| check["name"] == "liveness");
+    assert_eq!(liveness.unwrap()["result"], "not-checked", "{report}");
+}

@@ -44,7 +44,12 @@ pub fn what_held(scenarios: &[&Coverage]) -> String {
     if distinct(&|property| is_bound(&property.to_string())) > 0 {
         parts.push("the bounds were met".to_owned());
     }
-    let recovered = scenarios.iter().zip(&held).filter(|(_, own)| own.contains(&&PropertyId::SERVICE));
+    let recovered = scenarios.iter().zip(&held).filter(|(coverage, own)| {
+        let is_excused = |(property, result, _): (&PropertyId, &RunResult, u64)| {
+            property.check == CheckKind::Liveness && *result == RunResult::Excused
+        };
+        own.contains(&&PropertyId::SERVICE) && !coverage.evidence.results.iter().any(is_excused)
+    });
     let checks = if parts.is_empty() { "no check failed".to_owned() } else { parts.join(", ") };
     let all = scenarios.iter().map(|coverage| coverage.faults_acted).sum();
     match recovered.map(|(coverage, _)| coverage.faults_acted).sum() {

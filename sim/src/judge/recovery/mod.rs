@@ -271,6 +271,9 @@ impl Recovery {
             let state = cluster.client(client);
             let has_waited = state.unserved_since.is_some_and(|since| since + bound <= now);
             let has_missed_core = has_waited && !state.has_asked(core, cluster.plan.nodes);
+            if has_missed_core && !cut_off.has_client(client) {
+                rule.note_missed_nodes();
+            }
             if cut_off.has_client(client) || reads_elsewhere || has_missed_core {
                 rule.exempt(client, now);
                 self.scope.omit(Endpoint::Client(client));

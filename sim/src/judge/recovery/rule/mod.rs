@@ -219,6 +219,12 @@ impl Rule {
         }
     }
 
+    /// Records that a client has asked no healthy node within the bound. If only its patience has
+    /// prevented that, the recovery has not been observed.
+    pub(in crate::judge) fn note_missed_nodes(&mut self) {
+        self.is_unobserved |= self.attempt_limit.is_some();
+    }
+
     /// Opens a wait for a class, so that a client sends such a request: this one, unless it is
     /// exempt.
     pub(in crate::judge) fn demand(&mut self, is_read: bool, client: ClientId, now: Instant) {
