@@ -130,8 +130,8 @@ fn each_verdict_is_the_one_that_its_scenario_explains() {
         let (code, signature) = expected.split_once(' ').unwrap_or((expected, ""));
         let output =
             shaketable(&["run", path.to_str().expect("text"), "--details", "--out", out.to_str().expect("text")]);
-        if output.code != code.parse().ok() || !(output.stdout.contains(signature) || output.stderr.contains(signature))
-        {
+        let words = Vec::from_iter(output.stdout.split_whitespace().chain(output.stderr.split_whitespace()));
+        if output.code != code.parse().ok() || !words.join(" ").contains(signature) {
             wrong.push(format!("{}: exit {:?}, not {expected}\n{}", path.display(), output.code, output.stdout));
         }
     }

@@ -414,7 +414,11 @@ fn what_the_page_shows_is_what_comes_out() {
     file(&folder, "mine.ndjson", block("json"));
     let (line, expected) = block("console").split_once('\n').expect("a command and its output");
     assert_eq!(line, "$ shaketable check mine.ndjson");
-    let output = command(&["check", "mine.ndjson"]).current_dir(&folder).output().expect("the program runs");
+    let output = command(&["check", "mine.ndjson"])
+        .env("COLUMNS", "100")
+        .current_dir(&folder)
+        .output()
+        .expect("the program runs");
     assert_eq!(output.status.code(), Some(1));
     assert_eq!(String::from_utf8(output.stdout).expect("text").trim_end(), expected.trim_end());
 }
