@@ -36,7 +36,7 @@ binary: ## Build target/release/shaketable.
 reference: ## Generate docs/reference/generated from the declarations in the code.
 	RENEW_PAGE=1 cargo test --workspace --lib reference_page
 
-book: ## Build the manual in target/book, and check its links and its length. Needs mdBook 0.5 or micromamba.
+book: ## Build the manual in target/book, and check its links. Needs mdBook 0.5 or micromamba.
 	.ci/book
 
 dist: ## Package a static binary as a tarball, a Debian package and a Python wheel in target/dist. Needs Debian or Ubuntu, and python3-venv.

@@ -4,7 +4,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from . import book, budget
+from . import book
 from .check import broken_links
 from .sources import Sources
 
@@ -15,9 +15,7 @@ def main() -> None:
     parser.add_argument("directory", type=Path, help="the directory to write or check")
     arguments = parser.parse_args()
     if arguments.action == "book":
-        sources = Sources(Path.cwd())
-        print(budget.check(sources))
-        book.build(sources, arguments.directory)
+        book.build(Sources(Path.cwd()), arguments.directory)
     elif arguments.action == "package":
         Sources(Path.cwd()).package(arguments.directory)
     elif broken := broken_links(arguments.directory):

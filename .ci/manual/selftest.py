@@ -5,7 +5,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from . import book, budget
+from . import book
 from .check import broken_links
 from .sources import Sources
 
@@ -67,14 +67,3 @@ class Manual(unittest.TestCase):
         redirects = '"/good.html" = "guides/guide.html"\n"/bad.html" = "absent.html"\n'
         _, built = self.check("", {"docs/book.toml": SETTINGS + REDIRECTS + redirects})
         self.assertEqual(set(built), {"bad.html: absent.html"})
-
-    def test_one_word_beyond_the_budget_is_reported(self) -> None:
-        def check(chapter: int) -> str:
-            files = dict.fromkeys(["docs/reference/generated/keys.md", "NOTES.md"], "word")
-            files["docs/SUMMARY.md"] = "[Start](README.md)\n[Keys](reference/generated/keys.md)\n"
-            files["docs/README.md"] = "word " * chapter
-            return budget.check(self.sources(files))
-
-        self.assertIn("40,000 of 40,000", check(39_998))
-        with self.assertRaisesRegex(SystemExit, "40,001 of 40,000"):
-            check(39_999)
