@@ -213,7 +213,7 @@ fn convergence_is_checked_however_the_scenario_ends() {
     let late = "[network]\ndelay = '125ms'\n[check]\nlevel = 'eventual'\n[heal]\nat = '100ms'\nwithin = '700ms'\n\
                 [clients]\nuntil = '200ms'\nscript = ['c1→n1 150ms write k1 1']";
     let (code, text) = says(&with_scenario("late", &alone(2, late)), &["run", "s.toml"]);
-    assert!(code == 1 && text.contains("detected at 1.1s"), "{text}");
+    assert!(code == 1 && text.contains("seed 0, at 1.1s"), "{text}");
 }
 
 fn a_divergence_names_the_elements_that_differ() {
