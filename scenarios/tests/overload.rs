@@ -105,3 +105,27 @@ fn the_heartbeats_of_other_groups_suppress_no_resend() {
     let (code, report) = run("overload-heartbeats", scenario, &[]);
     assert_eq!(code, 0, "{report}");
 }
+
+#[test]
+fn probes_and_read_repairs_do_not_keep_a_link_of_dynamo_saturated() {
+    let scenario = "protocol = 'dynamo'\nduration = '12s'\nseeds = '0..3'\nnetwork.bandwidth = 30000\n\
+                    fault = [{ crash = { node = 'n1', at = '2s', for = '3s' } }]";
+    let (code, report) = run("overload-probes", scenario, &[]);
+    assert_eq!(code, 0, "{report}");
+}
+
+#[test]
+fn the_table_and_a_bound_agree_on_the_throughput_of_a_long_overload() {
+    let scenario = |rate: u64, bound: &str| {
+        format!(
+            "protocol = 'ring'\nnodes = 3\nduration = '20s'\nseeds = '0..1'\nnetwork.delay = '1ms'\n{bound}\n\
+             clients = {{ workload = 'register', keys = 200, rate = {rate} }}\n{PROCESSOR}"
+        )
+    };
+    let [peak, overloaded] = [180, 360].map(|rate| figure(&scenario(rate, ""), "ops/s") / 1_000.0);
+    assert!(overloaded > 0.7 * peak, "{overloaded} against {peak}");
+    for (limit, expected) in [(overloaded.floor(), 0), (overloaded.floor() + 1.0, 1)] {
+        let bound = format!("expect.bounds = 'ops/s >= {limit}'");
+        assert_eq!(run("overload-bound", &scenario(360, &bound), &[]).0, expected, "{bound}");
+    }
+}

@@ -112,10 +112,12 @@ fn a_stall_that_no_node_declares_is_downtime() {
 }
 
 #[test]
-fn a_quorum_with_useless_disks_or_links_is_downtime_for_any_clients() {
+fn a_quorum_with_useless_disks_links_or_processors_is_downtime_for_any_clients() {
     for fault in [
         "full-disk = { node = 'all', at = '2s', for = '4s' }",
         "slow-link = { from = 'all', to = 'all', by = '20s', at = '2s', for = '4s' }",
+        "slow-processor = { node = 'all', event = '4s', at = '2s', for = '4s' }",
+        "narrow-link = { rate = 10, at = '2s', for = '4s' }",
     ] {
         let uptimes = ["count = 1", "count = 100, rate = 100"].map(|clients| {
             let scenario = format!(
@@ -279,6 +281,8 @@ fn impatient_clients_do_not_get_a_correct_protocol_blamed() {
         "protocol = 'zab'\nnodes = 4\nduration = '4s'\nseeds = '0..2'\n\
          clients = { give-up = '30ms', timeout = '30ms', on-rejection = 'give-up' }\n\
          fault = [{ crash = { node = 'leader', at = '2s', for = '1s' } }]",
+        "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '0..4'\nnetwork.client-delay = '700ms'\n\
+         clients.timeout = '5s'",
     ] {
         let (_, report) = run("impatient", scenario, &[]);
         assert_eq!(report["violations"], Value::Array(Vec::new()), "{scenario}");
@@ -342,4 +346,37 @@ fn a_list_of_targets_waits_for_the_leader() {
                     { crash = { node = ['leader', 'n1'], at = '10ms', for = '500ms' } },\n\
                     { campaign = { node = 'n2', at = '50ms' } }]";
     assert_eq!(figure("list", scenario, "crashes"), 2.0);
+}
+
+#[test]
+fn a_limit_of_capacity_stays_until_its_requests_have_ended() {
+    let [temporary, permanent] = ["", ", permanent = true"].map(|permanent| {
+        let scenario = format!(
+            "protocol = 'paxos'\nduration = '2s'\nseeds = '0..1'\nnetwork.delay = '1ms'\n\
+             clients = {{ workload = 'register', keys = 200, rate = 1000 }}\n\
+             fault = [{{ slow-processor = {{ node = 'all', event = '1ms', at = '0s'{permanent} }} }}]"
+        );
+        figure("constant-limit", &scenario, "succeeded") / 10_000.0
+    });
+    assert!(permanent < 60.0 && (temporary - permanent).abs() < 1.0, "{temporary}% against {permanent}%");
+}
+
+#[test]
+fn requests_to_a_cluster_that_never_returns_have_failed_for_any_timeout() {
+    for timeout in ["500ms", "5s", "20s"] {
+        let scenario = format!(
+            "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '0..1'\n\
+             clients = {{ rate = 100, timeout = '{timeout}', give-up = '60s' }}\n\
+             fault = [{{ crash = {{ node = ['n1', 'n2'], at = '2s', permanent = true }} }}]"
+        );
+        let succeeded = figure("never-returns", &scenario, "succeeded") / 10_000.0;
+        assert!((15.0..25.0).contains(&succeeded), "{timeout}: {succeeded}%");
+    }
+}
+
+#[test]
+fn a_preload_backs_off_even_if_the_clients_give_up_at_a_rejection() {
+    let scenario = "protocol = 'raft'\nduration = '1s'\nseeds = '0..1'\n\
+                    clients = { preload = true, on-rejection = 'give-up', rate = 5, keys = 50 }";
+    assert_eq!(figure("preload", scenario, "failed-ops"), 0.0);
 }

@@ -169,7 +169,7 @@ impl<S: Spec> Dynamo<S> {
     ) {
         let owners = self.preferences.owners(key);
         for (&node, _) in got.iter().filter(|&(node, object)| object != read && owners.contains(node)) {
-            ctx.send(node, Msg::Repair { objects: vec![(key, read.clone())] });
+            ctx.resend(node, Msg::Repair { objects: vec![(key, read.clone())] });
         }
     }
 

@@ -92,13 +92,13 @@ impl<S: Spec> Dynamo<S> {
         }
     }
 
-    /// Probes the next node.
+    /// Probes the next node, unless an earlier probe may still be in the backlog to it.
     pub(super) fn probe(&mut self, ctx: &mut Ctx<'_, Self>) {
         if self.swim.turns.is_empty() {
             self.swim.turns = ctx.peers().collect();
             ctx.rng().shuffle(&mut self.swim.turns);
         }
-        if let Some(target) = self.swim.turns.pop() {
+        if let Some(target) = self.swim.turns.pop().filter(|&target| ctx.backlog(target) == 0) {
             self.ping(Probing { target, why: Why::Own }, ctx);
         }
         self.await_probe(ctx);

@@ -42,6 +42,10 @@ pub struct ServiceFigures {
     /// The successes that have followed the time under load.
     #[serde(default, skip_serializing_if = "is_default")]
     late: u64,
+    /// The results within that time that are no successes, because their arrivals had queued for
+    /// too long. They belong to the throughput of the cluster.
+    #[serde(default, skip_serializing_if = "is_default")]
+    overdue: u64,
     /// The arrivals that found no idle client, and were dropped.
     #[serde(default, skip_serializing_if = "is_default")]
     dropped: u64,
@@ -90,6 +94,7 @@ impl ServiceFigures {
             omitted: sample.omitted,
             omitted_failures: sample.omitted_failures,
             late: sample.succeeded.saturating_sub(sample.throughput),
+            overdue: sample.throughput.saturating_sub(sample.succeeded),
             dropped: sample.dropped,
             queued: sample.queued,
             by_seed: Default::default(),
@@ -107,12 +112,13 @@ impl ServiceFigures {
     /// Returns the `BY_SEED` figures of all runs together.
     pub(crate) fn overall(&self) -> [Option<u64>; 5] {
         let all = self.succeeded.saturating_add(self.failed).saturating_add(self.omitted);
+        let served = self.succeeded.saturating_add(self.overdue);
         [
             ratio(self.failed.saturating_add(self.omitted_failures), all, MILLION),
-            ratio(self.succeeded.saturating_sub(self.late), self.loaded, MILLION * MILLION).filter(|_| all > 0),
+            ratio(served.saturating_sub(self.late), self.loaded, MILLION * MILLION).filter(|_| all > 0),
             self.latency.percentile(50),
             self.latency.percentile(99),
-            ratio(self.messages, self.succeeded, 1_000),
+            ratio(self.messages, served, 1_000),
         ]
     }
 
@@ -136,6 +142,7 @@ impl ServiceFigures {
             (&mut self.omitted, later.omitted),
             (&mut self.omitted_failures, later.omitted_failures),
             (&mut self.late, later.late),
+            (&mut self.overdue, later.overdue),
             (&mut self.dropped, later.dropped),
             (&mut self.queued, later.queued),
             (&mut self.timeout_bound, later.timeout_bound),

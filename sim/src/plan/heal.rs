@@ -45,7 +45,8 @@ pub static HEAL: &[Param] = &[
         shape: Shape::Flag,
         default: DefaultValue::Absent,
         doc: "whether a heal at the end of the duration lets faults last as stated, for as long as a request or a \
-            failover that began before it is unfinished. This is the default only for a file without `[heal]`",
+            failover that began before it is unfinished. A delay or a limit of capacity from time 0 then stays until \
+            those requests have ended. This is the default only for a file without `[heal]`",
     },
 ];
 

@@ -2,7 +2,8 @@
 //!
 //! - It ends every fault in force, except permanent ones.
 //! - If it follows the duration, faults of a stated length first run their course, for as long as a
-//!   measured request or failover is unfinished.
+//!   measured request or failover is unfinished. Delays and limits of capacity from time 0 stay
+//!   until the measured requests have ended.
 //! - With `restore-quorum`, those stay only as long as the healthy and connected nodes are a
 //!   quorum. They are ended in reverse order of injection.
 //! - A permanent delay from time 0 describes the environment, and always stays.
@@ -15,6 +16,7 @@ use super::{Core, Event};
 use crate::base::id::NodeId;
 use crate::base::time::{Instant, Span};
 use crate::faults::hosted::Control;
+use crate::faults::{Action, InjectedFault};
 use crate::judge::Judge;
 use crate::judge::health::{Grade, Health};
 use crate::machine::network::Route;
@@ -70,10 +72,17 @@ impl Core<'_> {
     fn postpone_heal(&mut self) -> bool {
         let is_retrying = self.waits.has_unserved_clients() && self.cluster().has_load();
         let is_measuring = self.waits.has_pending_requests() || self.waits.failovers.is_open() || is_retrying;
-        let ends = self.injector.in_force().filter_map(|(_, fault, _)| Some(fault.at + fault.lasting?));
-        let Some(last) = ends.max().filter(|_| self.plan.finishes_faults && is_measuring) else { return false };
-        let open_ended = self.injector.in_force().filter(|(_, fault, _)| !fault.permanent && fault.lasting.is_none());
-        for fault in Vec::from_iter(open_ended.map(|(index, ..)| index)) {
+        // A constant limit has no end to wait for, so only the requests that it delays keep it.
+        let until = |(_, fault, action): (usize, &InjectedFault, &Action)| match fault.lasting {
+            Some(lasting) => is_measuring.then_some(fault.at + lasting),
+            None if fault.permanent => None,
+            None => (fault.is_constant(action) && self.waits.has_pending_requests()).then_some(Instant::MAX),
+        };
+        let last = self.injector.in_force().filter_map(until).max();
+        let Some(last) = last.filter(|_| self.plan.finishes_faults) else { return false };
+        let is_open_ended = |fault: &InjectedFault| !fault.permanent && fault.lasting.is_none();
+        let ended = self.injector.in_force().filter(|(_, it, action)| is_open_ended(it) && !it.is_constant(action));
+        for fault in Vec::from_iter(ended.map(|(index, ..)| index)) {
             self.on_fault_over(fault);
         }
         let overtime = self.now.since(Instant::ZERO + self.plan.duration);

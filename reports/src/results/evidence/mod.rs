@@ -213,7 +213,7 @@ impl Evidence<'_> {
             return self.incomplete(
                 RemarkKind::IncompleteWorkload,
                 (self.0.evidence.workload_completed, self.0.evidence.has_workload),
-                "all reads, all writes or all driver commands failed to complete",
+                "all reads, all writes or all driver commands failed to complete within the duration",
                 "check the responses in a trace, or raise `duration`",
             );
         }

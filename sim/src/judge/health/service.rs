@@ -10,14 +10,18 @@ use crate::judge::Cluster;
 use crate::judge::membership::Membership;
 use crate::result::availability::Unavailable;
 
+/// The bytes of a vote or an acknowledgement.
+const SMALL_MESSAGE: u64 = 50;
+
 /// The nodes and links that work.
 struct Parts<'c> {
     cluster: &'c Cluster<'c>,
     running: &'c [NodeId],
-    /// Whether each node runs, has its data, and has a disk that works.
+    /// Whether each node runs, has its data, and is not stalled.
     can_vote: Vec<bool>,
-    /// The nodes whose disks refuse writes, or need longer than the protocol's timeout.
-    stalled_disks: BTreeSet<NodeId>,
+    /// The nodes whose disks refuse writes, or whose disks or processors need longer than the
+    /// protocol's timeout.
+    stalled_nodes: BTreeSet<NodeId>,
     /// The links that need longer than that.
     stalled_links: BTreeSet<(Endpoint, Endpoint)>,
 }
@@ -26,7 +30,7 @@ struct Parts<'c> {
 /// certain.
 pub(crate) fn unavailable_keys(cluster: &Cluster<'_>, running: &[NodeId]) -> (Unavailable, bool) {
     let parts = Parts::new(cluster, running);
-    let has_stalls = !parts.stalled_disks.is_empty() || !parts.stalled_links.is_empty();
+    let has_stalls = !parts.stalled_nodes.is_empty() || !parts.stalled_links.is_empty();
     let is_served = if cluster.coverage.leader_changes > 0 && !cluster.traits.several_logs {
         running.iter().any(|&node| cluster.node(node).observation.role == Role::Leader && parts.can_commit(node))
     } else if running.len() == cluster.plan.nodes && !cluster.network.has_rules() && !has_stalls {
@@ -53,27 +57,35 @@ pub(crate) fn slowdown(cluster: &Cluster<'_>) -> Span {
     delays.max().unwrap_or_default()
 }
 
+/// Returns the time that a rule adds even to a small message.
+fn least_delay(rule: &LinkRule) -> Span {
+    match rule {
+        LinkRule::Slow(delay) => delay.typical(),
+        LinkRule::Narrow(rate) => Span::nanos(Span::secs(SMALL_MESSAGE).as_nanos() / (*rate).max(1)),
+        _ => Span::ZERO,
+    }
+}
+
 impl<'c> Parts<'c> {
     fn new(cluster: &'c Cluster<'c>, running: &'c [NodeId]) -> Parts<'c> {
         let mut parts = Parts {
             cluster,
             running,
             can_vote: Vec::new(),
-            stalled_disks: BTreeSet::new(),
+            stalled_nodes: BTreeSet::new(),
             stalled_links: BTreeSet::new(),
         };
         let timeout = cluster.protocol_timeout();
         for (.., action) in cluster.faults_in_force() {
             match action {
                 Action::Disk { nodes, trouble: DiskTrouble::Full | DiskTrouble::FailSync } => {
-                    parts.stalled_disks.extend(nodes);
+                    parts.stalled_nodes.extend(nodes);
                 }
                 Action::Disk { nodes, trouble: DiskTrouble::Slow(delay) } if delay.typical() > timeout => {
-                    parts.stalled_disks.extend(nodes);
+                    parts.stalled_nodes.extend(nodes);
                 }
-                Action::Links { rule: LinkRule::Slow(delay), about, links }
-                    if delay.typical() > timeout && *about == Default::default() =>
-                {
+                Action::Processor { nodes, takes } if takes.event > timeout => parts.stalled_nodes.extend(nodes),
+                Action::Links { rule, about, links } if least_delay(rule) > timeout && *about == Default::default() => {
                     parts.stalled_links.extend(links);
                 }
                 _ => {}
@@ -81,7 +93,7 @@ impl<'c> Parts<'c> {
         }
         let can_vote = |node| {
             let state = cluster.node(node);
-            state.is_running() && state.observation.role != Role::Faulty && !parts.stalled_disks.contains(&node)
+            state.is_running() && state.observation.role != Role::Faulty && !parts.stalled_nodes.contains(&node)
         };
         parts.can_vote = cluster.nodes().map(can_vote).collect();
         parts

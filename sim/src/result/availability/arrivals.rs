@@ -33,8 +33,8 @@ impl Waits {
 
     /// Ends the waits of the arrivals that are still queued. The overdue ones have failed.
     pub(super) fn end_queue(&mut self, end: Instant) {
-        for since in self.queue.drain(..) {
-            let is_overdue = end.since(since) > self.settings.timeout;
+        while let Some(since) = self.queue.pop_front() {
+            let is_overdue = self.is_overdue(since, end);
             self.counts.abandoned += u64::from(is_overdue);
             let wait = Wait::of_arrival(since, end, if is_overdue { Fate::Failed } else { Fate::InFlight });
             self.ended.push(Wait { is_unfinished: is_overdue, ..wait });

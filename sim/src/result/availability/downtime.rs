@@ -254,6 +254,11 @@ impl Downtime {
         }
     }
 
+    /// Returns whether the nodes declare that some keys are unavailable.
+    pub(super) fn is_declared(&self) -> bool {
+        self.declared.unavailable != Unavailable::NONE && !self.declared.is_refuted()
+    }
+
     /// Ends the interval. A stall may still gain the evidence that it needs.
     pub(super) fn close(&mut self, end: Instant) {
         self.end_declared(Unavailable::NONE, end);

@@ -50,7 +50,8 @@ impl Waits {
         for (total, name) in [("messages-sent", "messages/op"), ("bytes-sent", "bytes/op")] {
             let select = |scope| figures.select(&Figure { name: total.to_owned(), scope });
             for (of, sent) in [Scope::Run, Scope::Nodes].map(select).concat() {
-                ratio(sent.value, sample.succeeded, 1_000).into_iter().for_each(|value| figures.set(name, of, value));
+                let per_operation = ratio(sent.value, sample.succeeded.max(sample.throughput), 1_000);
+                per_operation.into_iter().for_each(|value| figures.set(name, of, value));
             }
         }
         let (succeeded, failed, throughput) = (sample.succeeded, sample.failed, sample.throughput);

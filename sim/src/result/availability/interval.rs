@@ -75,7 +75,14 @@ impl Waits {
         self.limit_startup(end);
         (self.closed, self.messages) = (Some(end), messages - self.omitted_messages);
         self.failovers.close();
+        self.has_closed_in_downtime = self.downtime.is_declared();
         self.downtime.close(end);
+    }
+
+    /// Returns whether a request that the run has left unanswered has failed. A downtime that the
+    /// run has not outlasted would have made even the most patient client fail.
+    pub(super) fn is_overdue(&self, since: Instant, end: Instant) -> bool {
+        self.has_closed_in_downtime || end.since(since) > self.settings.timeout
     }
 
     /// Ends the waits that have outlasted the run. A request in flight has failed if it is overdue.
@@ -84,10 +91,9 @@ impl Waits {
         self.failovers.measure(end);
         self.downtime.finish(end);
         for client in (0..self.clients.len()).map(ClientId::at) {
-            let state = &mut self.clients[client.index()];
-            let is_overdue =
-                state.current.is_some_and(|it| it.is_measured && end.since(it.since) > self.settings.timeout);
-            state.failed += u64::from(is_overdue);
+            let current = self.clients[client.index()].current;
+            let is_overdue = current.is_some_and(|it| it.is_measured && self.is_overdue(it.since, end));
+            self.clients[client.index()].failed += u64::from(is_overdue);
             self.end_waits(client, if is_overdue { Fate::Failed } else { Fate::InFlight }, end);
         }
         self.end_dropped(end);

@@ -51,6 +51,8 @@ pub struct Waits {
     served: Instant,
     /// The end of the measured interval, once the run has reached it.
     closed: Option<Instant>,
+    /// Whether the cluster was unavailable then.
+    has_closed_in_downtime: bool,
     outages: Outages,
     pub(crate) failovers: Failovers,
     pub(crate) downtime: Downtime,
@@ -173,6 +175,7 @@ impl Waits {
             fastest: None,
             served: Instant::ZERO,
             closed: None,
+            has_closed_in_downtime: false,
             outages: Outages::new(settings.timeout),
             failovers: Failovers::default(),
             downtime: Downtime::new(settings.timeout),

@@ -7,7 +7,7 @@ use crate::world::Core;
 use crate::world::event::Rejection;
 
 /// Number of redirects that a client follows at once before it backs off.
-const REDIRECTS: u16 = 3;
+pub(super) const REDIRECTS: u16 = 3;
 
 /// How long a client backs off after a rejection that does not say where to go.
 const BACK_OFF: (Span, Span) = (Span::millis(5), Span::millis(40));
@@ -51,6 +51,7 @@ impl Core<'_> {
             }
             None if hint.is_none()
                 && self.plan.clients.gives_up_on_rejection == Some(true)
+                && pending.preloaded.is_none()
                 && !self.waits.is_closed() =>
             {
                 return self.give_up(client);

@@ -1,6 +1,7 @@
 //! Makes waiting clients repeat their requests, so that the end of each wait is observed. Also
 //! carries out the fault `client-request`.
 
+use super::failures::REDIRECTS;
 use crate::base::id::{ClientId, NodeId, OpId};
 use crate::base::time::{Instant, Span};
 use crate::judge::Party;
@@ -14,7 +15,7 @@ const PAUSE: Span = Span::millis(100);
 impl Core<'_> {
     /// Returns how long a client tries an operation. After the duration, it serves only to
     /// test the recovery, so each failure doubles that time. If the stated time has sufficed for
-    /// this cluster before, it grows no further than that of a start-up.
+    /// this cluster before, it grows no further than that of a start-up and of the redirects.
     #[inline]
     pub(super) fn patience(&self, client: ClientId, operation: usize) -> Span {
         let stated = self.plan.clients.give_up;
@@ -27,7 +28,10 @@ impl Core<'_> {
             return self.final_patience(client, operation, share);
         }
         let wanted = match self.clients[client.index()].unserved_since {
-            Some(since) if self.waits.has_served_each_class() => self.now.since(since).min(cluster.startup_time()),
+            Some(since) if self.waits.has_served_each_class() => {
+                let round_trip = (self.plan.network.client_delay.longest() + self.plan.longest_distance()).times(2);
+                self.now.since(since).min(cluster.startup_time() + round_trip.times(u64::from(REDIRECTS) + 1))
+            }
             Some(since) => self.now.since(since),
             None => return stated,
         };
