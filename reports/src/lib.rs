@@ -74,6 +74,7 @@ pub use results::replay_match::{Faithful, Matches, Share};
 pub use results::run_summary::RunSummary;
 pub use results::service::{Configuration, ServiceFigures};
 pub use results::shrink::{Shrunk, Size, shrunk_json};
+pub use results::story;
 pub use results::summary::{
     Example, Excess, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Summary, Tested, UndecidedShare,
     Unmet,
@@ -81,9 +82,10 @@ pub use results::summary::{
 pub use results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage};
 pub use text::blame::blamed_text;
 pub use text::cause::causal_slice;
-pub use text::check::{checked, checked_all, checked_in_full};
+pub use text::check::{checked, checked_in_full, checked_verdict};
 pub use text::ci::ci_github;
 pub use text::ci::junit::outcomes_junit;
+pub use text::diff::{DiffReport, DiffedRun};
 pub use text::event_text::{Length, describe_event};
 pub use text::failure::BEYOND_ASSUMPTIONS;
 pub use text::hunt::{closing::hunt_closing_text, hunt_conclusion, hunted_text, new_finding_text};

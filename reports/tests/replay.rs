@@ -15,7 +15,6 @@ fn report(replay: &Replayed) -> String {
         replayed: replay,
         recording: None,
         summary: &RunSummary::default(),
-        lead_lines: None,
         untested: None,
         held: "linearizable".to_owned(),
         remarks: Vec::new(),

@@ -129,3 +129,16 @@ fn the_table_and_a_bound_agree_on_the_throughput_of_a_long_overload() {
         assert_eq!(run("overload-bound", &scenario(360, &bound), &[]).0, expected, "{bound}");
     }
 }
+
+#[test]
+fn a_burst_that_overfills_the_window_of_a_leader_ends() {
+    for protocol in ["raft", "paxos"] {
+        let scenario = format!(
+            "protocol = '{protocol}'\nnodes = 3\nduration = '7s'\nseeds = '0..3'\nnetwork.delay = '20ms'\n\
+             {protocol} = {{ window = 1, batch = 1 }}\nfault = [{{ burst = {{ at = '2s', for = '3s' }} }}]\n\
+             clients = {{ workload = 'register', count = 100, rate = 13, reads = 0 }}"
+        );
+        let (code, report) = run("overload-window", &scenario, &[]);
+        assert_eq!(code, 0, "{report}");
+    }
+}

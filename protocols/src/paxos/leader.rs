@@ -14,6 +14,7 @@ use super::members::Configuration;
 use super::proposer::{Candidacy, Preparation};
 use super::types::{Ballot, HeartbeatRound, Msg, Slot, Timer, Value, Vote};
 use super::{Paxos, Role, milestones};
+use crate::shared::MAX_QUEUED_WINDOWS;
 use crate::shared::node_set::NodeSet;
 use crate::shared::reads::PendingReads;
 use shaketable_sim::spec::sessions::Known;
@@ -210,6 +211,10 @@ impl<S: Spec> Paxos<S> {
                 let Role::Leader(leader) = &mut self.role else { return };
                 if id.attempt > 1 && leader.is_queued(id) && self.config.rules.ignores_queued_retry() {
                     return;
+                }
+                let is_full = leader.waiting.len() >= MAX_QUEUED_WINDOWS * self.config.window;
+                if is_full && self.config.rules.ignores_queued_retry() {
+                    return ctx.refuse(id);
                 }
                 leader.waiting.push_back((id, op));
                 self.propose_further(ctx);

@@ -143,7 +143,8 @@ pub trait Rules: Debug + Sync {
     }
 
     /// Thesis §6.3 has clients retry after a timeout. A leader whose window is full
-    /// ignores a retry if an earlier attempt is still in its queue, and answers that attempt.
+    /// ignores a retry if an earlier attempt is still in its queue, and answers that attempt. It
+    /// also limits the length of that queue.
     ///
     /// Otherwise retries lengthen the queue, which causes more retries, until no write completes
     /// before its client gives up.

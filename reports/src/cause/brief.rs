@@ -51,10 +51,13 @@ pub(crate) struct Lead {
 }
 
 /// Returns the short form of a row, if it is a step or a response that the last decision has
-/// counted.
+/// counted. Programs have no code to point at, so the logs around their steps are rows too.
 pub(super) fn step(failure: &Failure<'_>, slice: &Chosen, row: &Row) -> Option<Step> {
     let reasons = &slice[&row.event];
-    if reasons.is_empty() && !quorum(failure, failure.shown).contains(&row.event) {
+    let is_program = failure.recording.about.protocol == "program";
+    // The row of a fault says when it ends.
+    let is_context = is_program && row.mark != Mark::Recovery;
+    if reasons.is_empty() && !is_context && !quorum(failure, failure.shown).contains(&row.event) {
         return None;
     }
     let lane = failure.lane(row.event);
@@ -74,6 +77,7 @@ pub(super) fn step(failure: &Failure<'_>, slice: &Chosen, row: &Row) -> Option<S
     match (band, returned, failure.recording.lane(lane).kind) {
         (Some(band), ..) => describe_fault(failure, band, row, &mut step),
         (_, Some(index), _) => step.clauses.push(outcome(failure, failure.operations[index], row)),
+        (.., LaneKind::Node | LaneKind::Client) if is_program => describe_program(failure, row, &mut step),
         (.., LaneKind::Node) if !matches!(row.mark, Mark::Dropped | Mark::Held) => {
             describe_handler(failure, reasons, row, &mut step);
         }
@@ -128,6 +132,14 @@ fn outcome(failure: &Failure<'_>, operation: &Operation, row: &Row) -> String {
         (Fate::Failed, _) => format!("{asked} is rejected"),
         _ => format!("gives up on {asked}, which may have taken effect"),
     }
+}
+
+/// The action of a program is a line of its log, or a request that has passed its socket.
+fn describe_program(failure: &Failure<'_>, row: &Row, step: &mut Step) {
+    step.node = row.from.map_or(step.node.clone(), |sender| failure.name(sender).to_owned());
+    let action = row.text.strip_prefix(&step.node).and_then(|rest| rest.strip_prefix(' ')).unwrap_or(&row.text);
+    let all = Vec::from_iter([action].into_iter().chain(row.effects.iter().map(String::as_str))).join("; ");
+    step.clauses.push(if row.step.is_some() { all } else { cut(&all, MAX_CONTENTS) });
 }
 
 fn describe_handler(failure: &Failure<'_>, reasons: &[Reason], row: &Row, step: &mut Step) {
@@ -273,6 +285,13 @@ pub(super) fn lead(failure: &Failure<'_>, rows: &[Row]) -> Option<Lead> {
     }
     if let Some(step) = steps().rfind(|(row, ..)| row.weight == Weight::Stale) {
         return Some(lead(step, true, lanes::deposition(failure, failure.lane(step.0.event), step.0.event)?));
+    }
+    // A program's answer has no step of its own, so the response stands for it.
+    if let Some(step @ (row, ..)) = steps().rfind(|(.., brief)| brief.is_failing && !brief.is_of_node)
+        && !failure.operations.is_empty()
+        && let Some(text) = row.from.and_then(|node| lanes::deposition(failure, node, row.event))
+    {
+        return Some(lead(step, true, text));
     }
     let (row, number, brief) = steps().rfind(|(row, _, brief)| brief.is_of_node && row.weight >= Weight::Involved)?;
     let event = match row.mark {

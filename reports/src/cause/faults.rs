@@ -50,11 +50,20 @@ pub(crate) fn label(kind: &str, table: &str) -> String {
     specified(kind, table).map_or_else(|| format!("{kind} {table}"), |entries| label_of(kind, entries))
 }
 
-/// Splits a fault of programs, as a scenario file has it, into its label and its time: `kill db`
-/// and ` at 1s for 200ms`.
+/// Rewrites a line that begins with a fault in TOML: `crash n2 at 1s for 200ms`.
+pub(crate) fn brief(line: &str) -> String {
+    let (label, time) = with_time(line);
+    label + &time
+}
+
+/// Splits a fault, as a scenario file has it, into its label and its time: `kill db` and
+/// ` at 1s for 200ms`. Any remark after the fault follows the time.
 pub(crate) fn with_time(line: &str) -> (String, String) {
-    let parsed = line.split_once(" = ").and_then(|(kind, table)| Some((kind, specified(kind, table)?)));
-    let Some((kind, mut entries)) = parsed else { return (line.to_owned(), String::new()) };
+    let parsed = line.split_once(" = ").and_then(|(kind, rest)| {
+        let (table, remark) = rest.split_at(rest.rfind('}')? + 1);
+        Some((kind, specified(kind, table)?, remark))
+    });
+    let Some((kind, mut entries, remark)) = parsed else { return (line.to_owned(), String::new()) };
     // Such a fault waits from the start for its test, which the violation names.
     let awaits_test = entries.iter().any(|(key, _)| *key == "after-test");
     let time = entries.extract_if(.., |(key, _)| ["at", "for", "permanent", "after-test"].contains(key));
@@ -63,9 +72,8 @@ pub(crate) fn with_time(line: &str) -> (String, String) {
         (_, Ok(span)) => format!(" {key} {}", rounded(Instant::ZERO + span)),
         (_, Err(_)) => format!(" {key} {value}"),
     });
-    let time = time.collect();
-    // For programs, `crash` would suggest the end of a process.
-    (label_of(kind, entries).replacen(kind, if kind == "crash" { "power loss of" } else { kind }, 1), time)
+    let time = time.collect::<String>() + remark;
+    (label_of(kind, entries), time)
 }
 
 fn label_of(kind: &str, mut entries: Vec<(&str, &str)>) -> String {

@@ -336,13 +336,14 @@ pub(crate) fn explain(recording: &Recording) -> Option<Explanation> {
     let steps = steps::Steps::new(&failure, &slice);
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
     for row in &mut rows {
-        (row.step, row.brief) = (steps.of(row), brief::step(&failure, &slice, row));
+        row.step = steps.of(row);
         row.shared_fields = completion::shared_fields(&failure, &slice, row.event);
         row.weight =
             slice[&row.event].iter().map(|reason| reason.weight(&failure, row.event)).max().unwrap_or(Weight::Context);
         if let Some((why, step)) = requests::describe(&failure, row).zip(row.step.as_mut()) {
             step.1 = why;
         }
+        row.brief = brief::step(&failure, &slice, row);
     }
     let mut lanes = sorted::Set::new();
     // A fault on a large cluster is drawn only on the lanes that other rows need.

@@ -148,11 +148,11 @@ impl Difference {
     }
 
     /// The difference for a terminal: lines that only A has begin with `-`, those that only B has
-    /// with `+`.
-    pub fn shown(&self, style: Style) -> String {
+    /// with `+`. The count of the common events is left to the verdict.
+    pub(crate) fn shown(&self, style: Style) -> String {
         let mut text = String::new();
         let paint = |tint, line: &str| style.paint(tint, line) + "\n";
-        for line in self.why() {
+        for line in self.why().into_iter().skip(1) {
             text += &match line.split_once(": ") {
                 Some(("A", line)) => paint(Tint::Bad, &format!("- {line}")),
                 Some(("B", line)) => paint(Tint::Good, &format!("+ {line}")),
@@ -201,7 +201,7 @@ mod tests {
         let leads = |role: &str| json!({ "now": { "role": role, "epoch": 2 } });
         let [one, other] = ["leader", "follower"].map(|role| read(&[first.clone(), timer(2, "n1", leads(role))]));
         let found = difference(&one, &other);
-        let shown = "1 event is identical.\n  at 2ns n1 fires timer Election\n- n1: role leader\n+ n1: role follower\n\
+        let shown = "  at 2ns n1 fires timer Election\n- n1: role leader\n+ n1: role follower\n\
                      Later, the elected leaders: n1 in epoch 2 in A; none in B.\n";
         assert_eq!(found.shown(Style::Plain), shown);
     }

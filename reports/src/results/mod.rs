@@ -31,5 +31,6 @@ pub(crate) mod service;
 pub(crate) mod shrink;
 pub(crate) mod stage;
 pub(crate) mod statistics;
+pub mod story;
 pub(crate) mod summary;
 pub mod triage;

@@ -1,10 +1,13 @@
 //! The result of `blame` for a terminal.
 
 use super::blame_plot::plot;
+use super::mark::Mark;
 use super::report_block::Block;
-use crate::cause::faults::without_defaults;
+use super::screen::Screen;
+use crate::Exit;
+use crate::cause::{faults, rounded};
 use crate::results::blame::{Blamed, Onset, Point, Turn};
-use crate::text::{Style, Tint, counted, grouped};
+use crate::text::{Style, counted, grouped};
 
 /// Maximum number of further changes shown.
 const TURNS_MAX: usize = 4;
@@ -16,33 +19,41 @@ const FAULTS_MAX: usize = 5;
 /// it.
 pub fn blamed_text(blamed: &Blamed, style: Style) -> String {
     let mut block = Block::new(style);
-    block.title(Tint::Bad, "blame", &blamed.signature);
-    block.line("case", &blamed.case);
-    block.line("protocol", &format!("{}, seed {}", blamed.protocol, blamed.seed));
-    block.line("detected", &blamed.seen_at.to_string());
+    let mut screen = Screen::new(style);
     if blamed.points.is_empty() {
-        block.line("measured", &format!("nothing: {}", blamed.why_nothing()));
-        return block.text();
+        return screen.with_verdict(blamed.exit(), &format!("{}: {}", blamed.signature, blamed.why_nothing()));
     }
-    let (points, futures) = (blamed.points.len() as u64, blamed.futures());
-    block.line(
-        "sampled",
-        &format!("{} continuations from {}, each until {}", grouped(futures), counted(points, "event"), blamed.until),
-    );
-    let mut text = block.text();
-    text += "\n";
-    text += &plot(blamed);
-    text += "\n";
-    let mut block = Block::new(style);
+    screen.data(format!("the probability of {} in seed {}\n{}", blamed.signature, blamed.seed, plot(blamed)));
+    let (points, futures) = (counted(blamed.points.len() as u64, "event"), grouped(blamed.futures()));
+    block.line("sampled", &format!("{futures} continuations from {points}, each until {}", rounded(blamed.until)));
     likely(&mut block, blamed);
     certain(&mut block, blamed);
     let named = [blamed.likely, blamed.certain];
     let others = blamed.turns.iter().filter(|turn| !named.contains(&Onset::At(**turn)));
     others.take(TURNS_MAX).for_each(|turn| turned(&mut block, "changed", turn, blamed));
-    if blamed.spent {
-        block.line("note", "the time limit expired before the search finished; raise it with `--for`");
+    screen.findings([block]);
+    let answer = answer(blamed);
+    match blamed.exit() {
+        Exit::Pass => screen.with_verdict(Mark::Blamed, &answer),
+        Exit::Stopped => screen.with_verdict(Exit::Stopped, &format!("{answer}; raise the time limit with `--for`")),
+        exit => screen.with_verdict(exit, &answer),
     }
-    text + &block.text()
+}
+
+/// Says when the failure became likely, and when certain.
+fn answer(blamed: &Blamed) -> String {
+    if blamed.knows_too_little() {
+        return format!("only {} sampled", counted(blamed.points.len() as u64, "event"));
+    }
+    let since = |onset: &Onset| match onset {
+        Onset::Beginning => "from the start".to_owned(),
+        Onset::At(Turn { after, .. }) => format!("from event {} at {}", grouped(after.event), rounded(after.at)),
+        Onset::Never => format!("only at {}", rounded(blamed.seen_at)),
+    };
+    match [&blamed.likely, &blamed.certain].map(since) {
+        [likely, certain] if likely == certain => format!("the failure is certain {certain}"),
+        [likely, certain] => format!("the failure is likely {likely}, and certain {certain}"),
+    }
 }
 
 fn likely(block: &mut Block, blamed: &Blamed) {
@@ -58,7 +69,7 @@ fn likely(block: &mut Block, blamed: &Blamed) {
                     "the failure probability is below 50% before this event and above 50% after it (95% confidence)",
                 );
             } else {
-                let place = |point: &Point| format!("event {} (at {})", grouped(point.event), point.at);
+                let place = |point: &Point| format!("event {} (at {})", grouped(point.event), rounded(point.at));
                 let from = before.map_or("the beginning".to_owned(), place);
                 let to = after.map_or("the end".to_owned(), place);
                 block.line("", &format!("between {from} and {to} (95% confidence)"));
@@ -111,10 +122,10 @@ fn turned(block: &mut Block, label: &str, turn: &Turn, blamed: &Blamed) {
     let Turn { before, after } = turn;
     let events = after.event - before.event;
     let place = match events {
-        1 => format!("at {}, event {}", after.at, grouped(after.event)),
+        1 => format!("at {}, event {}", rounded(after.at), grouped(after.event)),
         _ => format!(
             "by {}, at event {} or one of the {} before it",
-            after.at,
+            rounded(after.at),
             grouped(after.event),
             grouped(events - 1)
         ),
@@ -128,7 +139,7 @@ fn turned(block: &mut Block, label: &str, turn: &Turn, blamed: &Blamed) {
         block.line("", &format!("fault: … {} earlier faults omitted", grouped(more as u64)));
     }
     block.lines_below(
-        &told.faults.iter().skip(more).map(|fault| format!("fault: {}", without_defaults(fault))).collect::<Vec<_>>(),
+        &told.faults.iter().skip(more).map(|fault| format!("fault: {}", faults::brief(fault))).collect::<Vec<_>>(),
     );
 }
 

@@ -4,6 +4,7 @@ use std::iter;
 
 use shaketable_sim::base::time::{Instant, Span};
 
+use crate::cause::rounded;
 use crate::program::line_width;
 use crate::results::blame::{Blamed, Onset, Point};
 use crate::text::width;
@@ -15,7 +16,7 @@ fn columns() -> u64 {
 }
 
 /// Height of the plot, in rows.
-const ROWS: u64 = 8;
+const ROWS: u64 = 4;
 
 /// Fillings of a cell, from empty to full.
 const PARTS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
@@ -60,7 +61,7 @@ fn drawn(blamed: &Blamed, window: Window) -> String {
         text += format!("        {marks}").trim_end();
         text += "\n";
     }
-    let (from, to) = (window.from.to_string(), window.to.to_string());
+    let (from, to) = (rounded(window.from), rounded(window.to));
     let gap = (columns() as usize).saturating_sub(width(&from) + width(&to));
     text += &format!("        {from}{}{to}\n", " ".repeat(gap));
     text

@@ -23,6 +23,11 @@ pub(crate) enum Mark {
     Review,
     Update,
     Note,
+    Shrunk,
+    Blamed,
+    /// Two runs are identical.
+    Same,
+    Differ,
 }
 
 impl Mark {
@@ -41,14 +46,18 @@ impl Mark {
             Mark::Review => "REVIEW",
             Mark::Update => "UPDATE",
             Mark::Note => "NOTE",
+            Mark::Shrunk => "SHRUNK",
+            Mark::Blamed => "BLAMED",
+            Mark::Same => "SAME",
+            Mark::Differ => "DIFFER",
         }
     }
 
     pub(crate) fn tint(self) -> Tint {
         match self {
-            Mark::Pass | Mark::Caught => Tint::Good,
+            Mark::Pass | Mark::Caught | Mark::Shrunk => Tint::Good,
             Mark::Fail | Mark::Missed => Tint::Bad,
-            Mark::Limit | Mark::Update => Tint::Strong,
+            Mark::Limit | Mark::Update | Mark::Blamed | Mark::Same | Mark::Differ => Tint::Strong,
             _ => Tint::Doubtful,
         }
     }

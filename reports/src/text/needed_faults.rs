@@ -1,7 +1,7 @@
 //! The faults that a failure of programs needs, for a terminal.
 
 use super::report_block::Block;
-use crate::cause::faults::without_defaults;
+use crate::cause::faults::brief;
 use crate::results::needed_faults::{FaultComparison, NeededFaults};
 use crate::text::{Style, Tint, counted};
 
@@ -10,7 +10,7 @@ pub(super) const MAX_UNTESTED: usize = 4;
 
 /// Adds the faults to a block. `remedy` says how to finish an incomplete search.
 pub(super) fn add(block: &mut Block, faults: &NeededFaults, remedy: &str) {
-    let lines: Vec<String> = faults.remaining.iter().map(|fault| without_defaults(fault)).collect();
+    let lines: Vec<String> = faults.remaining.iter().map(|fault| brief(fault)).collect();
     let removed = (faults.removed > 0).then(|| format!("{} removed", counted(faults.removed, "unneeded fault")));
     let rates = faults.comparison.map(|FaultComparison { seeds, failures }| {
         let (all, one) = if lines.len() == 1 { ("it", "it") } else { ("them", "any one") };

@@ -10,21 +10,20 @@ use super::columns::wrap_words;
 use super::figure::{figure, in_one_band};
 use super::lanes::{Bar, Lanes, lanes};
 use super::mark::Mark;
-use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, NONDETERMINISTIC, Next, add_divergence};
 use super::screen::Screen;
 use super::states::states;
 use super::step_table::{WIDTH, step_table};
 use super::synopsis::Synopsis;
-use super::{Style, Tint, counted, failure, grouped};
-use crate::Exit;
-use crate::cause::{Explanation, explain, rounded};
+use super::{Style, Tint, counted, failure, grouped, visible};
+use crate::cause::{Explanation, Request, explain, rounded};
 use crate::program::line_width;
 use crate::recording::Recording;
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
 use crate::results::replay_match::Faithful;
 use crate::results::run_summary::RunSummary;
 use crate::results::summary::{Tested, is_bound};
+use crate::{Exit, story};
 
 /// The most entries of a timeline, unless the report is full.
 const TIMELINE: usize = 24;
@@ -38,8 +37,6 @@ pub struct ReplayReport<'a> {
     pub recording: Option<&'a Recording>,
     /// Its timeline and figures.
     pub summary: &'a RunSummary,
-    /// How many lines of its story are decisive, if the others are logs of programs.
-    pub lead_lines: Option<usize>,
     /// The result of a passing run that lacks the evidence for a pass.
     pub untested: Option<&'a Tested>,
     /// [What has held](super::verdict::what_held) in a passing run.
@@ -106,15 +103,27 @@ impl ReplayReport<'_> {
     /// Adds the data that explain a violation, and returns what its block says.
     fn explain(&self, violation: &Violation, screen: &mut Screen, style: Style) -> Synopsis {
         let columns = line_width(WIDTH);
-        // The backtrace of a panic, and the logs of programs, matter more than brevity.
-        let is_brief = !self.is_full && self.lead_lines.is_none() && violation.check != CheckKind::Panic;
+        let signature = violation.signature();
+        // No single event causes a figure to miss its bound.
+        if is_bound(&signature) && !self.is_full {
+            let mut figures = Block::new(style);
+            self.summary.rows(TIMELINE).iter().for_each(|(label, lines)| figures.lines(label, lines));
+            screen.data(figures.text());
+            screen.data(self.differences(style));
+            return Synopsis::of_story(&signature, &violation.story, &[]);
+        }
         if let Some((recording, explanation)) =
-            self.recording.filter(|_| is_brief).and_then(|it| Some((it, explain(it)?)))
+            self.recording.filter(|_| !self.is_full).and_then(|it| Some((it, explain(it)?)))
         {
+            let mut synopsis = Synopsis::of_explanation(recording, &explanation, &violation.story);
+            if violation.check == CheckKind::Panic {
+                synopsis.details.append(&mut synopsis.evidence);
+            }
+            screen.data(lines(&synopsis.details));
             screen.data(brief_figure(&explanation, columns, style));
             screen.data(step_table(recording, &explanation, columns, style));
+            screen.data(suspects(&explanation, style));
             screen.data(self.differences(style));
-            let mut synopsis = Synopsis::of_explanation(recording, &explanation, &violation.story);
             synopsis.faults = explanation.summary.remaining_faults;
             synopsis.lead.iter_mut().for_each(|lead| lead.text = format!("step {}: {}", lead.step, lead.text));
             return synopsis;
@@ -125,10 +134,10 @@ impl ReplayReport<'_> {
             let shown = recording.violation().and_then(|violation| violation.event);
             screen.data(shown.map_or_default(|event| states(recording, event, columns, style)));
         }
-        let (lead, logs) = violation.story.split_at(self.lead_lines.unwrap_or(usize::MAX).min(violation.story.len()));
-        screen.data(self.facts(logs.strip_prefix(&[String::new()]).unwrap_or(logs), style));
-        let faults = if self.lead_lines.is_some() { &self.replayed.faults[..] } else { &[] };
-        Synopsis::of_story(&violation.signature(), lead, if faults.len() <= MAX_UNTESTED { faults } else { &[] })
+        let is_split = self.replayed.protocol == "program" && self.recording.is_some();
+        let (shown, details) = if is_split { story::split(&violation.story) } else { (&violation.story[..], &[][..]) };
+        screen.data(self.facts(details, style));
+        Synopsis::of_story(&signature, shown, &[])
     }
 
     /// Returns the identity, the timeline and the figures of the run.
@@ -160,6 +169,20 @@ impl ReplayReport<'_> {
         differing.for_each(|past| compared(&mut block, past));
         block.text()
     }
+}
+
+fn lines(lines: &[String]) -> String {
+    lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
+}
+
+/// Lists the requests of programs that most likely explain a violation, each with the reason.
+fn suspects(explanation: &Explanation, style: Style) -> String {
+    let mut block = Block::new(style);
+    for Request { title, route, time, text, why, .. } in &explanation.summary.requests {
+        block.line(title, &visible(&format!("{route} at {time}: {text}")));
+        block.line("", &visible(why));
+    }
+    block.text()
 }
 
 /// Draws the frames that fit side by side, and the nodes that take part in the steps.

@@ -2,10 +2,13 @@
 
 use shaketable_sim::check::{Indecision, Verdict};
 
+use super::mark::Mark;
 use super::report_block::Block;
-use crate::cause::faults::without_defaults;
+use super::screen::Screen;
+use crate::Exit;
+use crate::cause::faults;
 use crate::results::shrink::{Shrunk, Size};
-use crate::text::{Style, Tint, counted, long_span};
+use crate::text::{Style, counted, long_span};
 
 /// Both sizes: `412 faults, 900 operations → 2 faults, 3 operations`.
 pub fn headline(before: &Size, after: &Size) -> String {
@@ -17,9 +20,7 @@ pub fn headline(before: &Size, after: &Size) -> String {
 pub fn shrunk_text(shrunk: &Shrunk, page: Option<&str>, style: Style) -> String {
     let Shrunk { before, after, .. } = shrunk;
     let mut block = Block::new(style);
-    block.title(Tint::Good, "shrunk", &format!("{}, {}", headline(before, after), counted(shrunk.runs, "run")));
-    block.line("case", &shrunk.case);
-    block.line("violation", &shrunk.signature);
+    block.line("check", &shrunk.signature);
     let world = |size: &Size| {
         let nodes = counted(size.nodes, "node");
         let clients = if size.clients == 0 { String::new() } else { format!(", {}", counted(size.clients, "client")) };
@@ -27,16 +28,21 @@ pub fn shrunk_text(shrunk: &Shrunk, page: Option<&str>, style: Style) -> String 
     };
     block.line("before", &world(before));
     block.line("after", &world(after));
-    block.lines("remaining", &shrunk.story.iter().map(|line| without_defaults(line)).collect::<Vec<_>>());
+    block.lines("remaining", &shrunk.story.iter().map(|line| faults::brief(line)).collect::<Vec<_>>());
     if let Some(verdict) = &shrunk.right {
         block.line("reference", &right(verdict));
     }
-    if shrunk.spent {
-        block.line("note", "the budget ran out before shrinking finished; rerun the command to resume");
-    }
     block.reproduce(&shrunk.reproduce);
     page.into_iter().for_each(|page| block.page(page));
-    block.text()
+    let mut screen = Screen::new(style);
+    screen.findings([block]);
+    let result = format!("{}, in {}", headline(before, after), counted(shrunk.runs, "run"));
+    match shrunk.exit() {
+        Exit::Pass => screen.with_verdict(Mark::Shrunk, &result),
+        Exit::Stopped => screen
+            .with_verdict(Mark::Shrunk, &format!("{result}; the budget ran out, so repeat the command to continue")),
+        exit => screen.with_verdict(exit, &format!("{result}; repeat the command to continue")),
+    }
 }
 
 /// How the protocol without its planted bug handles the smaller case.
@@ -64,7 +70,6 @@ mod tests {
     use shaketable_sim::check::Violation;
 
     use super::*;
-    use crate::Exit;
     use crate::results::shrink::shrunk_json;
 
     fn report() -> Shrunk {

@@ -24,8 +24,8 @@ struct Layout {
     time: usize,
     node: usize,
     action: usize,
+    /// These are 0 if their columns are left out.
     trigger: usize,
-    /// It is 0 if that column is left out.
     code: usize,
     columns: usize,
 }
@@ -39,8 +39,9 @@ pub(super) fn step_table(recording: &Recording, explanation: &Explanation, colum
     let decisive = explanation.summary.lead.as_ref().filter(|lead| lead.is_decisive).map(|lead| lead.event);
     let of_nodes = Vec::from_iter(rows.iter().filter(|(row, step)| row.step.is_some() && step.is_of_node));
     let last = of_nodes.get(of_nodes.len().saturating_sub(LAST_STEPS)).map(|(row, _)| row.event);
-    let code = if layout.code > 0 { "code" } else { "" };
-    let mut text = style.paint(Tint::Faint, &layout.line(' ', ["", "time", "node", "action", "trigger", code])) + "\n";
+    let [trigger, code] =
+        [(layout.trigger, "trigger"), (layout.code, "code")].map(|(width, head)| if width > 0 { head } else { "" });
+    let mut text = style.paint(Tint::Faint, &layout.line(' ', ["", "time", "node", "action", trigger, code])) + "\n";
     for (row, step) in rows {
         let (mark, tint) = match step {
             Step { is_failing: true, .. } => ('✗', Tint::Bad),
@@ -77,12 +78,14 @@ impl Layout {
         let code = widest("", &|_, step| {
             file_and_line(step).rsplit_once(':').map_or_default(|(file, line)| format!("{file}:{line:3}"))
         });
+        let has_triggers = rows.iter().any(|(_, step)| !step.spans_row());
         let mut layout = Layout {
             number: widest("", &|row, _| number(row)),
             time: widest("time", &|row, _| row.time.clone()),
             node: widest("node", &|_, step| step.node.clone()),
             action: 0,
-            trigger: widest("trigger", &|_, step| step.trigger.clone()).min(MAX_TRIGGER),
+            trigger: widest(if has_triggers { "trigger" } else { "" }, &|_, step| step.trigger.clone())
+                .min(MAX_TRIGGER),
             code: if columns >= WIDTH { code } else { 0 },
             columns,
         };

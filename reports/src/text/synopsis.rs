@@ -5,10 +5,12 @@ use shaketable_sim::base::text::first_items;
 
 use super::columns::padded;
 use super::mark::Mark;
+use super::program_facts::facts;
 use super::report_block::Block;
-use super::{Style, Tint, counted, visible, width};
+use super::{Style, Tint, counted, grouped, visible, width};
 use crate::cause::{self, Explanation, Lead, faults, rounded};
 use crate::recording::{Fate, Operation, Part, Place, Recording};
+use crate::story;
 
 const MAX_FAULTS: usize = 3;
 
@@ -31,6 +33,8 @@ pub struct Synopsis {
     /// Each with its label, which is empty if it continues the one before.
     pub(super) facts: Vec<(String, String)>,
     pub(super) lead: Option<Lead>,
+    /// The lines that only a replay shows, above its steps: logs, or a backtrace.
+    pub(super) details: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -54,7 +58,7 @@ impl Synopsis {
         }
     }
 
-    /// Describes the violation in the trace of a protocol, if it has one. `story` replaces that of
+    /// Describes the violation in a trace, if it has one. `story` replaces that of
     /// the trace.
     pub fn of_run(recording: &Recording, story: Option<&[String]>) -> Option<Synopsis> {
         let violation = recording.violation()?;
@@ -67,7 +71,10 @@ impl Synopsis {
 
     pub(super) fn of_explanation(recording: &Recording, explanation: &Explanation, story: &[String]) -> Synopsis {
         let signature = recording.violation().map_or("", |violation| &violation.signature);
-        let mut synopsis = Synopsis::of_story(signature, story, &[]);
+        let mut synopsis = match recording.about.protocol.as_str() {
+            "program" => Synopsis::of_lead(signature, story),
+            _ => Synopsis::of_story(signature, story, &[]),
+        };
         // The table of steps shows after which one a check has run.
         synopsis.sentence.truncate(synopsis.sentence.find(" (detected ").unwrap_or(synopsis.sentence.len()));
         let operations = contradiction(recording, explanation);
@@ -77,11 +84,22 @@ impl Synopsis {
         }
         synopsis.evidence.retain(|line| !is_shown(line) && !SECONDARY.iter().any(|start| line.starts_with(start)));
         synopsis.history = history(recording, explanation, &operations);
-        synopsis.faults = vec![fault_line(explanation)];
+        // The overlap of a race takes the place of a fault.
+        synopsis.faults = Vec::from_iter((!signature.starts_with("race/")).then(|| fault_line(explanation)));
         // No single step shows a missing event, or a wait.
         let is_about_step = !["sequence/", "liveness/"].iter().any(|check| signature.starts_with(check));
         synopsis.lead = explanation.summary.lead.clone().filter(|_| is_about_step);
         synopsis
+    }
+
+    /// Describes a violation of programs, whose story may have a lead and long details.
+    fn of_lead(signature: &str, story: &[String]) -> Synopsis {
+        let ((shown, details), lead) = (story::split(story), story::lead(story));
+        Synopsis {
+            facts: facts(signature, lead.iter().map(String::as_str)),
+            details: details.to_vec(),
+            ..Synopsis::of_story(signature, &shown[..shown.len() - lead.len()], &[])
+        }
     }
 
     /// Returns the operations and the faults of a violation of linearizability, as a table.
@@ -99,7 +117,8 @@ impl Synopsis {
     pub(super) fn block(&self, mark: Mark, signature: &str, found: &[String], style: Style) -> Block {
         let mut block = Block::finding(mark, &self.sentence, style);
         block.support(&self.evidence, signature);
-        if self.sentence != signature {
+        // The sentence about a missed bound names its key.
+        if self.sentence != signature && mark != Mark::Missed {
             block.line("check", signature);
         }
         block.lines("found", found);
@@ -160,7 +179,7 @@ fn history(recording: &Recording, explanation: &Explanation, operations: &[&Oper
         let row = HistoryRow { cells, tint: if is_culprit { Tint::Bad } else { Tint::None } };
         rows.extend((index >= omitted || is_culprit).then_some((operation.from, row)));
     }
-    for row in explanation.rows.iter().filter(|_| !operations.is_empty()) {
+    for row in explanation.rows.iter().filter(|row| !operations.is_empty() && row.step.is_some()) {
         if let Some(step) =
             row.brief.as_ref().filter(|step| step.is_fault && (!step.is_of_node || row.mark == cause::Mark::Crash))
         {
@@ -182,7 +201,7 @@ fn fault_line(explanation: &Explanation) -> String {
     let summary = &explanation.summary;
     match (&summary.faults[..], summary.other_faults as u64) {
         ([], 0) => "none".to_owned(),
-        ([], others) => format!("{} before it", counted(others, "fault")),
+        ([], others) => format!("{} before it", grouped(others)),
         (named, 0) => visible(&first_items(named, MAX_FAULTS, "; ")),
         (named, others) => {
             let more = others + named.len().saturating_sub(MAX_FAULTS) as u64;

@@ -15,7 +15,7 @@ use shaketable_histories::rename::Rename;
 use shaketable_histories::typed::parse_value;
 use shaketable_histories::value::Value;
 use shaketable_histories::{CheckOptions, HistoryOptions, check_file, source};
-use shaketable_reports::{Checked, Exit, Wrong, checked, checked_all, checked_json, command, wrong};
+use shaketable_reports::{Checked, Exit, Wrong, checked, checked_json, checked_verdict, command, wrong};
 use shaketable_reports::{Style, outcomes_junit};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
@@ -253,10 +253,6 @@ pub(super) fn check(args: &Check, look: &Look) -> io::Result<Exit> {
         panic::resume_unwind(broken);
     }
     let written = args.report.write(|| Checked::document(&all));
-    print(&match args.format {
-        Format::Human => checked_all(&all),
-        Format::Json => format!("{:#}\n", checked_json(&all, interrupted)),
-    })?;
     if interrupted {
         let rest = if partly { ", and one was partly checked" } else { "" };
         tell(&format!("interrupted: {whole} of {of} histories were checked{rest}\n"));
@@ -273,10 +269,18 @@ pub(super) fn check(args: &Check, look: &Look) -> io::Result<Exit> {
         tests.extend((!wrong_paths.is_empty()).then(|| ("arguments".to_owned(), Exit::Usage, wrong_paths.clone())));
         outcomes_junit("check", &tests)
     });
-    if interrupted {
-        return Ok(Exit::Interrupted);
-    }
-    Ok(if written && wrong_paths.is_empty() { exit } else { exit.or(Exit::Usage) })
+    let exit = match written && wrong_paths.is_empty() {
+        _ if interrupted => Exit::Interrupted,
+        true => exit,
+        false => exit.or(Exit::Usage),
+    };
+    print(&match args.format {
+        // The error about the arguments is the whole answer.
+        Format::Human if of == 0 => String::new(),
+        Format::Human => checked_verdict(&all, exit, stdout_style(look.color)),
+        Format::Json => format!("{:#}\n", checked_json(&all, interrupted)),
+    })?;
+    Ok(exit)
 }
 
 /// Returns whether an earlier process ended while it checked the history at this index.

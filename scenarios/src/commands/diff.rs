@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::{Value, json};
 use shaketable_reports::page::page;
-use shaketable_reports::{Difference, Exit, Side, Style, command, counted, difference};
+use shaketable_reports::{DiffReport, DiffedRun, Difference, Exit, Side, Style, command, counted, difference};
 use shaketable_sim::base::time::{Instant as SimulatedTime, Span};
 
 use super::blame::failing;
@@ -126,24 +126,12 @@ pub(super) fn diff(args: &Diff, look: &Look, tables: &Tables) -> io::Result<Exit
             return Ok(Exit::Usage);
         }
     }
-    let style = stdout_style(look.color);
-    let mut text = String::new();
-    for (name, run) in [("A", &one), ("B", &other)] {
-        let outcome = run.recording.outcome.as_ref();
-        let left = left.filter(|_| name == "B").map(|until| format!("no violation up to {until}"));
-        let came = left.unwrap_or_else(|| {
-            outcome.map_or("truncated".to_owned(), |outcome| {
-                outcome
-                    .violation
-                    .as_ref()
-                    .map_or(outcome.verdict.clone(), |violation| format!("violates {}", violation.signature))
-            })
-        });
-        let about = &run.recording.about;
-        text += &format!("{name}  {}, seed {}: {came}   {}\n", about.protocol, about.seed, run.reproduce);
-    }
-    text.extend(notes.iter().map(|note| format!("   {note}\n")));
-    let text = format!("{text}\n{}", found.shown(style));
+    let is_alone = !args.reference && !args.nearest;
+    let runs = [
+        DiffedRun { recording: &one.recording, until: None, replay: Some(&one.reproduce) },
+        DiffedRun { recording: &other.recording, until: left, replay: is_alone.then_some(&other.reproduce) },
+    ];
+    let text = DiffReport { runs, notes: &notes, difference: &found }.text(stdout_style(look.color));
     let runs = [0, 1].map(|side| side_json([&one, &other][side], &found, side));
     let (common, shared) = (found.common, &found.shared);
     let json = json!({

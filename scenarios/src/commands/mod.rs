@@ -17,6 +17,7 @@ mod list;
 mod merge;
 mod metrics;
 mod new;
+mod next_step;
 mod overwrite;
 mod regress;
 mod replay;

@@ -10,9 +10,8 @@ use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::recording::Recording;
 use shaketable_reports::{
-    BEYOND_ASSUMPTIONS, Case, Evidence, Exit, Judgement, Next, ReplayReport, Replayed, RunSummary, Side, Style, Tested,
-    Verdicts, command, counted, explanation_json, not_checked, outcomes_junit, replayed_json, run_verdict,
-    suspects_json, what_held,
+    BEYOND_ASSUMPTIONS, Evidence, Exit, ReplayReport, Replayed, RunSummary, Side, Style, Tested, Verdicts, command,
+    counted, explanation_json, not_checked, outcomes_junit, replayed_json, run_verdict, suspects_json, what_held,
 };
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::CheckKind;
@@ -25,6 +24,7 @@ use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkKind};
 use shaketable_sim::trace::Scope;
 use shaketable_verdicts::result;
 
+use super::next_step::next_step;
 use super::shrink::OUT;
 use crate::cases::case_format::render;
 use crate::cases::replay::{Comparison, compare};
@@ -42,10 +42,9 @@ use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};
 use crate::runtime::cause::Cause;
-use crate::runtime::story;
 use crate::scenario::Scenario;
 use crate::scenario::checks::results_json;
-use crate::scenario::files::{is_regression_case, read};
+use crate::scenario::files::read;
 use crate::scenario::origin::{CaseSettings, note_stored_copies};
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
@@ -189,17 +188,14 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         (judged.clone().filter(|it| it.outcome.is_good()), judged.filter(|it| !it.outcome.is_good()));
     let omissions = passed.iter().flat_map(|tested| Evidence(&tested.coverage).omissions_of_run());
     let untested_parts = gaps(&scenario, &run).into_iter().chain(omissions).map(|gap| ("not tested", gap));
-    let violation = if let Verdict::Violation(violation) = &run.verdict { Some(violation) } else { None };
-    let lead = violation.filter(|_| scenario.protocol.hosted && told).map(|it| story::beginning(&it.story));
     let screen = ReplayReport {
         replayed: &result,
         recording: told.then_some(recording),
         summary: &summary,
-        lead_lines: lead.map(<[String]>::len),
         untested: untested.as_ref(),
         held: what_held(&[&run.coverage]),
         remarks: untested_parts.chain(logged_panics(&run)).collect(),
-        next: next_step(&scenario, &result, recording),
+        next: next_step(&scenario, &result, recording, args.page.is_some()),
         is_full: args.full,
     };
     let mut exit = untested.as_ref().map_or(result.exit(), |tested| tested.outcome.exit());
@@ -219,7 +215,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             _ if untested.is_some() => NOTHING_TESTED.to_owned(),
             _ => result.verdict.to_string(),
         };
-        let report = ReplayReport { recording: None, lead_lines: None, ..screen.clone() }.text(Style::Plain);
+        let report = ReplayReport { recording: None, ..screen.clone() }.text(Style::Plain);
         (format!("{} with seed {seed}", result.scenario), exit, format!("{heading}\n{report}"))
     };
     let exit = args.junit.write(exit, &|| outcomes_junit("replay", &[test()]));
@@ -272,12 +268,6 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             Ok(_) => {}
             Err(why) => tell(&format!("warning: {why}\n")),
         }
-    }
-    let is_unmeasured =
-        scenario.recorded.as_ref().is_some_and(|case| case.provenance.is_some() && case.failure_rates.is_empty());
-    if is_unmeasured && result.judgement() == Judgement::StillFails && !look.quiet {
-        let refresh = command(&format!("regress refresh {}", quoted(&scenario.path)));
-        tell(&format!("to confirm a fix later, measure the case while the bug is present: {refresh}\n"));
     }
     Ok(exit)
 }
@@ -388,27 +378,6 @@ fn logged_panics(run: &Run<AnyService>) -> impl Iterator<Item = (&'static str, S
     let advice = Remark::all(RemarkClass::Advice, &run.coverage).into_iter();
     let panics = advice.filter(|remark| remark.kind == RemarkKind::TaskPanic);
     panics.map(|Remark { class, reason, remedy, .. }| (class.name(), format!("{reason}; {remedy}")))
-}
-
-/// Returns the step after a replay. A failure is shrunk, kept as a test, and at last fixed.
-fn next_step(scenario: &Scenario, result: &Replayed, recording: &Recording) -> Option<Next> {
-    let file = Selection::of(&scenario.path).arguments();
-    let is_regression_case = is_regression_case(&scenario.text);
-    let Verdict::Violation(violation) = &result.verdict else {
-        return Case::new(result.clone(), file).acceptance().filter(|_| is_regression_case);
-    };
-    let (purpose, command) = match &recording.shrink {
-        // Only the scenario has this expectation, and no case of it.
-        _ if violation.check == CheckKind::Sequence => return None,
-        _ if is_regression_case => ("after a fix, check it", command(&format!("regress run {file}"))),
-        Some(shrink) => ("shorten it", shrink.clone()),
-        None if result.recorded.is_some() => ("keep it as a test", command(&format!("regress add {file}"))),
-        None => {
-            let seed = format!("--seed {}{}", result.seed, scenario.strategy.option());
-            ("keep it as a test", command(&format!("regress add {file} {seed}")))
-        }
-    };
-    Some(Next { purpose, command })
 }
 
 /// Lists the properties that a passing run has not checked.

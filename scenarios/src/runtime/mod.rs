@@ -9,7 +9,6 @@ pub(crate) mod identity;
 pub(crate) mod provenance;
 pub(crate) mod races;
 pub(crate) mod requests;
-pub(crate) mod story;
 pub(crate) mod workers;
 
 use std::any::Any;

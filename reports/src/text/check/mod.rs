@@ -5,6 +5,7 @@ mod table;
 
 use crate::Exit;
 use crate::results::check::{Act, Checked, Findings, Judged, OutcomeCounts, Reached, Violation, Wrong};
+use crate::text::screen::Screen;
 use crate::text::{Style, Tint, also_in_lines, counted, grouped};
 
 /// Maximum length of an operation or answer, in columns.
@@ -96,11 +97,24 @@ fn checked_to(extent: Extent, checked: &Checked, width: usize, style: Style) -> 
     text
 }
 
-/// One line that counts the results. Empty for fewer than two histories.
-pub fn checked_all(all: &[Checked]) -> String {
-    if all.len() < 2 {
-        return String::new();
-    }
+/// Returns the last line of `check`, which has the exit status `exit`.
+pub fn checked_verdict(all: &[Checked], exit: Exit, style: Style) -> String {
+    let verdict = match all {
+        [Checked { judged: Ok(judged), .. }] => {
+            let (operations, level) = (counted(judged.outcomes.total(), "operation"), judged.found.asked);
+            match judged.found.decisive() {
+                Judged::Holds { .. } => format!("{operations}: {level}"),
+                Judged::Violated(_) => format!("{operations}: not {level}"),
+                Judged::Undecided { .. } => format!("{operations}: not known to be {level}"),
+            }
+        }
+        [] => "no history was checked".to_owned(),
+        _ => counts(all),
+    };
+    Screen::new(style).with_verdict(exit, &verdict)
+}
+
+fn counts(all: &[Checked]) -> String {
     let count = |exit: Exit| all.iter().filter(|one| one.exit() == exit).count();
     let words = [
         (count(Exit::Pass), "hold"),
@@ -111,7 +125,7 @@ pub fn checked_all(all: &[Checked]) -> String {
     ];
     let parts: Vec<String> =
         words.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();
-    format!("{} histories: {}\n", all.len(), parts.join(", "))
+    format!("{} {}: {}", all.len(), if all.len() == 1 { "history" } else { "histories" }, parts.join(", "))
 }
 
 fn on(key: &Option<String>) -> String {

@@ -1,27 +1,13 @@
 //! The block of a hunt's finding. A hunt of programs has stored all that it needs.
 
 use super::is_to_review;
-use crate::cause::contents::{cut, log_line};
 use crate::cause::faults;
 use crate::results::hunt::HuntFinding;
 use crate::text::mark::Mark;
+use crate::text::program_facts::{brief, facts};
 use crate::text::report_block::Block;
 use crate::text::synopsis::Synopsis;
-use crate::text::{Style, counted, visible, width};
-
-/// A longer text before a colon is a part of its sentence.
-const MAX_LABEL: usize = 18;
-
-/// The openings of other sentences, and the labels that replace them.
-const OPENINGS: [(&str, &str); 4] = [
-    ("request ", "request"),
-    ("next request of this kind: ", "next request"),
-    ("the statuses are ", "statuses"),
-    ("the last operation failed: ", "last error"),
-];
-
-/// The most characters of one fact. The replay has the rest.
-const MAX_FACT: usize = 300;
+use crate::text::{Style, counted};
 
 const MAX_FAULTS: usize = 4;
 
@@ -36,16 +22,12 @@ impl Synopsis {
         let faults =
             finding.faults.as_ref().filter(|_| !is_race).map_or_default(|needed| match &needed.remaining[..] {
                 [] => vec!["none".to_owned()],
-                remaining => fault_lines(remaining.iter().map(|fault| faults::with_time(fault)).collect()),
+                remaining => fault_lines(remaining.iter().map(|fault| of_programs(fault)).collect()),
             });
         // The trial may name faults that the case no longer has.
         let is_whole = finding.faults.as_ref().is_none_or(|needed| needed.removed == 0);
         let trial = finding.trial.iter().filter(|_| is_whole).map(|trial| ("found by".to_owned(), trial.clone()));
-        let mut facts =
-            Vec::from_iter(trial.chain(lines.map(fact)).map(|(label, text)| (visible(&label), brief(&text))));
-        if let Some((label, _)) = facts.first_mut().filter(|(label, _)| is_race && label == "note") {
-            "when".clone_into(label);
-        }
+        let facts = trial.map(|(label, text)| (label, brief(&text))).chain(facts(&finding.signature, lines)).collect();
         Synopsis { sentence, faults, facts, ..Synopsis::default() }
     }
 
@@ -71,22 +53,11 @@ fn with_links(mut block: Block, finding: &HuntFinding) -> String {
     block.text() + "\n"
 }
 
-fn brief(fact: &str) -> String {
-    cut(&visible(fact), MAX_FACT)
-}
-
-/// Splits a line of a story's lead into its label and its text.
-fn fact(line: &str) -> (String, String) {
-    let is_label = |label: &str| (width(label) <= MAX_LABEL || label.ends_with(" logs")) && !label.contains('`');
-    let (label, text) = match line.split_once(": ") {
-        _ if line.starts_with(' ') => ("", line),
-        Some((label, text)) if is_label(label) => (label, log_line(text)),
-        _ => OPENINGS
-            .iter()
-            .find_map(|(start, label)| Some((*label, line.strip_prefix(start)?)))
-            .unwrap_or(("note", line)),
-    };
-    (label.to_owned(), text.trim().to_owned())
+/// Returns the label and the time of a fault. For programs, `crash` would suggest the end of a
+/// process.
+fn of_programs(fault: &str) -> (String, String) {
+    let (label, time) = faults::with_time(fault);
+    (label.strip_prefix("crash ").map_or(label.clone(), |target| format!("power loss of {target}")), time)
 }
 
 /// Lists the last faults, given their labels and times. Repetitions of one share its line.

@@ -4,6 +4,7 @@
 
 use std::path::Path;
 
+use shaketable_reports::story;
 use shaketable_reports::{First, NeededFaults, Sought};
 use shaketable_sim::check::Verdict;
 use shaketable_sim::protocol::AnyService;
@@ -22,7 +23,6 @@ use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::runner::Runner;
 use crate::runtime::cause::Cause;
 use crate::runtime::fault_classes::classes_in;
-use crate::runtime::story;
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::{Expected, Scenario};
 use crate::search::necessary::untested;

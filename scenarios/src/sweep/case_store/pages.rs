@@ -80,7 +80,7 @@ impl Cases {
         }
     }
 
-    /// Returns the page of a violation, and its short description unless it is one of programs.
+    /// Returns the page of a violation, and its short description.
     fn draw_violation(
         &mut self,
         path: &Path,
@@ -94,7 +94,7 @@ impl Cases {
         if !is_same && scenario.recorded.is_some() {
             return (None, None);
         }
-        let synopsis = (is_same && !scenario.protocol.hosted).then(|| Synopsis::of_run(&run.recording, Some(story)));
+        let synopsis = is_same.then(|| Synopsis::of_run(&run.recording, Some(story)));
         (self.write_page((path, &scenario), &run, kept), synopsis.flatten())
     }
 

@@ -1,5 +1,6 @@
 //! Executes the review of a violation, and reports its verdict.
 
+use shaketable_reports::story;
 use shaketable_sim::check;
 use shaketable_sim::check::Abort;
 use shaketable_sim::param::{Args, Value};
@@ -17,7 +18,7 @@ use super::clock_stalls::catch_ups;
 use crate::programs::keys::{FILE_SYSTEM, SYNC_STARTUP};
 use crate::programs::workload::test_commands::driver;
 use crate::runtime::cause::NeededFault;
-use crate::runtime::{Cancelled, Driver, story};
+use crate::runtime::{Cancelled, Driver};
 
 const CHANGE_ADDRESS: &str = "change-address";
 const WITHOUT_CLOCK_FAULTS: Control = Control::Without(Condition::ClockFault);

@@ -1,5 +1,6 @@
 //! Judges a run of a suite whose faults select requests.
 
+use shaketable_reports::story::extend_lead;
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::faults::hosted::applications::RequestSelector;
 use shaketable_sim::result::remark::RemarkClass;
@@ -17,7 +18,6 @@ use crate::programs::machine::traffic::{Hit, RequestLog};
 use crate::runtime::Cancelled;
 use crate::runtime::cause::{Cause, SuiteCause};
 use crate::runtime::requests::{LOSE_RESPONSE, REFUSE_REQUEST, RequestReport};
-use crate::runtime::story::extend_lead;
 
 /// Judges each fault that selects a request, and reports the worst finding.
 pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {

@@ -1,5 +1,6 @@
 //! Judges a run in which a suite was the load.
 
+use shaketable_reports::story::extend_lead;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
@@ -15,7 +16,6 @@ use crate::programs::machine::suite::{Attempt, Observed};
 use crate::runtime::Cancelled;
 use crate::runtime::cause::{Occasion, SuiteCause, subject};
 use crate::runtime::requests::RequestReport;
-use crate::runtime::story::extend_lead;
 
 /// The most tests that cannot run twice which a run lists.
 const MAX_LISTED: usize = 5;

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shaketable_guest::{Crash, Job};
+use shaketable_reports::story;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::CheckKind;
@@ -22,7 +23,6 @@ use shaketable_sim::result::Symptom;
 use super::host::{Host, Hosts};
 use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use crate::programs::spec::text::printable;
-use crate::runtime::story;
 use errors::ServiceErrors;
 use tails::Tails;
 use waits::Observed;

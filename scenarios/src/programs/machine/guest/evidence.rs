@@ -1,6 +1,7 @@
 //! Captures the stacks and the blocked calls that explain a failure.
 
 use shaketable_guest::Crash;
+use shaketable_reports::story;
 use shaketable_sim::base::id::ClientId;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::CheckKind;
@@ -15,7 +16,6 @@ use crate::programs::machine::diagnosis::errors::{Period, is_error};
 use crate::programs::machine::io::Io;
 use crate::programs::machine::observer;
 use crate::programs::spec::text::printable;
-use crate::runtime::story;
 
 /// Why a run has no verdict after a user has taken over its machines.
 const INSPECTED: &str = "the run was stopped for inspection";

@@ -7,20 +7,29 @@
 const MAX_LINES: usize = 12;
 
 /// Returns the lines of the lead.
-fn lead(story: &[String]) -> &[String] {
+pub(crate) fn lead(story: &[String]) -> &[String] {
     let rest = story.get(1..).unwrap_or_default();
     let length = rest.iter().take(MAX_LINES + 1).position(String::is_empty);
     &rest[..length.unwrap_or(0)]
 }
 
 /// Returns the summary and the lead.
-pub(crate) fn beginning(story: &[String]) -> &[String] {
+pub fn beginning(story: &[String]) -> &[String] {
     story.get(..1 + lead(story).len()).unwrap_or_default()
 }
 
+/// Returns the lines that belong into the block of a finding, and the details that do not. A short
+/// story without a lead has no details.
+pub(crate) fn split(story: &[String]) -> (&[String], &[String]) {
+    match lead(story).len() {
+        0 if story.len() <= 1 + MAX_LINES => (story, &[]),
+        0 => story.split_at(1),
+        lines => (&story[..=lines], &story[lines + 2..]),
+    }
+}
+
 /// Appends lines to the lead.
-#[cfg(any(feature = "programs", test))]
-pub(crate) fn extend_lead(story: &mut Vec<String>, mut lines: Vec<String>) {
+pub fn extend_lead(story: &mut Vec<String>, mut lines: Vec<String>) {
     if story.is_empty() || lines.is_empty() {
         return;
     }
@@ -43,5 +52,6 @@ mod tests {
         extend_lead(&mut story, vec!["after a clock step".to_owned()]);
         assert_eq!(story, ["it hangs", "in read", "after a clock step", "", "its log:"]);
         assert_eq!(lead(&story), ["in read", "after a clock step"]);
+        assert_eq!(split(&story), (&story[..3], &story[4..]));
     }
 }
