@@ -39,12 +39,22 @@ pub(super) const FRONT_END: &str = "front end";
 struct Activity<'a> {
     /// The node's own word for itself: the field `kind` of its state.
     kind: Option<&'a str>,
-    /// Whether it has a role other than `peer`.
+    /// Whether it takes part in elections.
     replicates: bool,
+    is_peer: bool,
+    /// Whether it has a role that any protocol can have, such as `outsider`.
+    waits: bool,
     writes: bool,
     serves: bool,
     /// The number of its replication groups, if it reports a leader for each.
     groups: usize,
+}
+
+impl Activity<'_> {
+    /// Returns whether it is known to work outside of any group that elects a leader.
+    fn stands_apart(&self) -> bool {
+        !self.replicates && (self.is_peer || !self.waits)
+    }
 }
 
 /// The kind of each lane: the one that the protocol declares, or else the [`inferred`] one.
@@ -73,13 +83,15 @@ pub(super) fn inferred(recording: &Recording) -> Vec<String> {
         match (recording.fields.word(change.field), recording.values.word(change.value)) {
             (_, "") => {}
             ("kind", kind) => lane.kind = Some(kind),
-            ("role", role) => lane.replicates |= role != "peer",
+            ("role", "leader" | "candidate" | "follower") => lane.replicates = true,
+            ("role", "peer") => lane.is_peer = true,
+            ("role", _) => lane.waits = true,
             ("leaders", leaders) => lane.groups = leaders.split(", ").count(),
             _ => {}
         }
     }
     let nodes = || lanes.iter().zip(&recording.lanes).filter(|(_, lane)| lane.kind == LaneKind::Node);
-    let mixed = nodes().any(|(node, _)| node.replicates) && nodes().any(|(node, _)| !node.replicates);
+    let mixed = nodes().any(|(node, _)| node.replicates) && nodes().any(|(node, _)| node.stands_apart());
     let kind = |(activity, lane): (&Activity<'_>, &crate::recording::Lane)| match (lane.kind, activity) {
         (LaneKind::Client, _) => "client".to_owned(),
         (LaneKind::World, _) => String::new(),
@@ -87,6 +99,7 @@ pub(super) fn inferred(recording: &Recording) -> Vec<String> {
         (_, Activity { groups: groups @ 2.., .. }) => format!("groups 1–{groups}"),
         _ if !mixed => String::new(),
         (_, Activity { replicates: true, .. }) => "server".to_owned(),
+        _ if !activity.stands_apart() => String::new(),
         (_, Activity { writes: true, .. }) => "storage".to_owned(),
         (_, Activity { serves: true, .. }) => FRONT_END.to_owned(),
         _ => String::new(),
@@ -123,4 +136,34 @@ pub(super) fn deposition(failure: &Failure<'_>, lane: LaneAt, place: Place) -> O
     let (old, new, word) = (epoch(lane)?, epoch(other)?, failure.recording.epoch_name());
     let (node, other) = (failure.name(lane), failure.name(other));
     Some(format!("{node} still acts as leader of {word} {old}, but {other} leads {word} {new}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::recording::Reader;
+
+    /// The kinds of nodes that write, and take these roles one after the other.
+    fn kinds_of(nodes: &[&[&str]]) -> Vec<String> {
+        let mut reader = Reader::new();
+        reader.line(&json!({ "trace": 1 })).unwrap();
+        let roles = (1..).zip(nodes).flat_map(|(node, roles)| roles.iter().map(move |role| (format!("n{node}"), role)));
+        for (id, (node, role)) in (1..).zip(roles) {
+            let (now, effects) = (json!({ "role": role }), json!([{ "write": 1 }]));
+            let line = json!({ "t": id, "id": id, "kind": "timer", "node": node, "now": now, "effects": effects });
+            reader.line(&line).unwrap();
+        }
+        kinds(&reader.finish().unwrap())[..nodes.len()].to_vec()
+    }
+
+    #[test]
+    fn joining_leaving_and_a_bad_disk_change_no_kind() {
+        for member in ["peer", "follower"] {
+            let nodes: [&[&str]; 4] = [&[member], &["outsider", "learner", member], &[member, "faulty"], &["outsider"]];
+            assert_eq!(kinds_of(&nodes), ["", "", "", ""]);
+        }
+        assert_eq!(kinds_of(&[&["leader"], &["outsider", "peer"], &["outsider"]]), ["server", "storage", ""]);
+    }
 }
