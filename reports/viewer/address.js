@@ -2,7 +2,7 @@
 // What is looked at, as the address after `#`: a link restores it, and going back undoes a selection.
 
 /**
- * What a page shows at first: the violation with what led to it, or else the whole run with the cursor on its first fault.
+ * What a page shows at first: the violation with what led to it, or else the eventful part of the run.
  * @param {Trace[]} traces @param {number[]} shifts
  * @returns {ViewState}
  */
@@ -12,10 +12,15 @@ function initialState(traces, shifts) {
   return {
     runs: traces.length > 1 ? "both" : "0", from, to, cursor, selected: null, lane: null,
     hiddenKinds: [], hiddenLabels: [], hiddenLanes: bystanders(traces[violated].run), routine: false,
-    theme: "auto", main: traces.length === 1 && traces[0].run.cause ? "cause" : "lanes", side: "story", hops: null, pins: [], followed: [], query: "",
+    theme: "auto", main: traces.length === 1 ? openingTab(traces[0].run) : "lanes", side: "story", hops: null, pins: [], followed: [], query: "",
     hiddenLogs: [], logOptions: [], logExclude: "", logLine: null, hiddenOperations: [], plotFrom: null, plotTo: null,
     connection: "", requestOptions: [], request: null,
   };
+}
+
+/** @param {RunHeader} run @returns {MainTab} */
+function openingTab({ violation, cause }) {
+  return violation?.performance?.isPlotted ? "plots" : cause ? "cause" : "lanes";
 }
 
 /** How many clients may be shown that have nothing to do with the violation. */
@@ -31,18 +36,44 @@ function bystanders({ lanes, operations }) {
   return told.size > 0 && others.length > BYSTANDERS ? others : [];
 }
 
+/**
+ * The end of a run, or a little after its last fault, election or operation if most of it only checks the recovery.
+ * @param {Trace} trace
+ */
+function eventfulEnd(trace) {
+  const { end, operations, faults, timeline = [] } = trace.run;
+  const heal = trace.kind.lastIndexOf(trace.run.kinds.indexOf("heal"));
+  if (heal < 0) return end;
+  const times = [
+    ...faults.map(({ from }) => from),
+    ...timeline.flatMap(({ event }) => (event === null || event === heal ? [] : [trace.time[event]])),
+    ...operations.filter(({ from }) => from < heal).map((operation) => (operation.outcome === "ok" ? operation.end : operation.start)),
+  ];
+  const last = times.reduce((a, b) => Math.max(a, b), 0);
+  return operations.length > 0 && last > 0 && last < end / 2 ? Math.ceil(last * 1.2) : end;
+}
+
 const OPENING_EVENTS = 1200;
 
 /** How many events are shown of a story that names no operations. */
 const TELLING_EVENTS = 200;
 
+/** @param {Trace} trace @returns {number[]} the window, and the cursor */
+function openingWindow(trace) {
+  const { violation, end, faults } = trace.run;
+  // A measurement describes the whole run, so its last events are no more to blame than others.
+  if (violation && !violation.performance) return [...violationWindow(trace), violation.t];
+  const to = Math.max(1, violation ? end : eventfulEnd(trace));
+  return [0, to, faults.find(({ from }) => from > 0)?.from ?? to];
+}
+
 /**
  * From the first operation of the story, or what the violation goes against, to a little after the violation, but no more than so many events.
- * @param {Trace} trace @returns {[from: number, to: number, cursor: number]}
+ * @param {Trace} trace @returns {[from: number, to: number]}
  */
-function openingWindow(trace) {
-  const { violation, end, operations, faults } = trace.run;
-  if (!violation) return [0, Math.max(end, 1), faults.find(({ from }) => from > 0)?.from ?? Math.max(end, 1)];
+function violationWindow(trace) {
+  const { operations } = trace.run;
+  const violation = /** @type {Violation} */ (trace.run.violation);
   const last = trace.indexAt(violation.t);
   const first = trace.time[Math.max(0, last - OPENING_EVENTS)] ?? 0;
   const told = [...operations.filter(({ part }) => part !== null).map(({ start }) => start), ...violation.against.map((event) => trace.time[event])];
@@ -50,7 +81,7 @@ function openingWindow(trace) {
   // A story of a moment still wants some surroundings.
   from = Math.min(from, trace.time[Math.max(0, last - 80)] ?? 0);
   const span = Math.max(violation.t - from, 1000);
-  return [Math.max(0, Math.floor(from - span * 0.08)), Math.ceil(violation.t + span * 0.12), violation.t];
+  return [Math.max(0, Math.floor(from - span * 0.08)), Math.ceil(violation.t + span * 0.12)];
 }
 
 const [TEXT, NUMBER, FLAG, LIST] = /** @type {Codec[]} */ ([

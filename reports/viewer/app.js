@@ -2,6 +2,8 @@
 // The one place that knows what is looked at. Panes of the page ask it to change that, and are told what changed.
 
 const SHORTEST_WINDOW = 1000;
+/** The number of events that a link brings into view around its own. */
+const NEIGHBOURS = 40;
 
 class Pane {
   /** @param {App} app @param {HTMLElement} place */
@@ -138,7 +140,7 @@ class App {
   /** The Log and Requests tabs have their own search. */
   search() {
     const { main, query } = this.view;
-    return this.traces.map((trace, i) => (main === "log" || main === "requests" ? [] : matchingEvents(trace, this.listed[i], query)));
+    return this.states.map((states, i) => (main === "log" || main === "requests" ? [] : matchingEvents(states, this.listed[i], query)));
   }
 
   sliced() {
@@ -162,7 +164,8 @@ class App {
   /** Selects an event and brings it into the window. @param {Ref | null} selected @param {Partial<ViewState>} more */
   select(selected, more = {}) {
     if (!selected) {
-      this.change({ selected, logLine: null, request: null, ...more }, true);
+      const side = this.view.side === "event" ? "story" : this.view.side;
+      this.change({ selected, logLine: null, request: null, side, ...more }, this.view.selected !== null);
       return;
     }
     const [run, event] = selected;
@@ -172,6 +175,17 @@ class App {
     const side = this.view.side === "state" ? "state" : "event";
     this.change({ selected, cursor, lane: [run, trace.lane[event]], runs, hops: null, logLine: null, request: null, side, ...this.windowOver(cursor), ...more }, true);
     announce(`${trace.words(event)} on ${trace.laneName(event)} at ${clock(trace.time[event])}`);
+  }
+
+  /** Selects an event, and zooms in if the window is much wider than its neighbours need. @param {Ref} ref @param {Partial<ViewState>} more */
+  focusOn(ref, more = {}) {
+    const [run, event] = ref;
+    const [{ times }, time] = [this.shown[run], this.traces[run].time[event]];
+    const at = lowerBound(times, time);
+    const distances = times.slice(Math.max(0, at - NEIGHBOURS), at + NEIGHBOURS).map((other) => Math.abs(other - time)).sort((a, b) => a - b);
+    const [middle, radius] = [time + this.shifts[run], 1.1 * (distances[NEIGHBOURS - 1] ?? Infinity)];
+    const isWide = radius > 0 && this.view.to - this.view.from > 4 * radius;
+    this.select(ref, { ...(isWide ? this.windowOf(middle - radius, middle + radius) : {}), ...more });
   }
 
   /** The window, moved if need be so that a time is inside. @param {number} time */
@@ -219,9 +233,9 @@ class App {
       announce("No property was violated.");
       return;
     }
-    const [from, to, cursor] = openingWindow(this.traces[run]).map((time) => time + this.shifts[run]);
-    const event = this.traces[run].run.violation?.event ?? null;
-    if (event === null) this.change({ from, to, cursor }, true);
+    const { event, t } = /** @type {Violation} */ (this.traces[run].run.violation);
+    const [from, to] = violationWindow(this.traces[run]).map((time) => time + this.shifts[run]);
+    if (event === null) this.change({ from, to, cursor: t + this.shifts[run] }, true);
     else this.select([run, event], { from, to });
   }
 

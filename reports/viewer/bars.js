@@ -77,7 +77,9 @@ class Toolbar extends Pane {
     box.oninput = () => app.change({ query: box.value });
     box.onkeydown = (key) => {
       if (key.key === "Enter") this.hit(key.shiftKey ? -1 : 1);
-      if (key.key === "Escape") box.blur();
+      if (key.key !== "Escape") return;
+      app.change({ query: "" });
+      box.blur();
     };
     return this;
   }

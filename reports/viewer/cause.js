@@ -35,10 +35,10 @@ class CauseView extends Pane {
 
   paint() {
     const { app, place, drawn } = this;
-    const figure = app.traces[drawn]?.run.cause?.figure;
+    const cause = app.traces[drawn]?.run.cause;
     if (place.hidden) return;
-    this.figure.hidden = !figure;
-    if (figure) this.figure.replaceChildren(pictureElement(app, drawn, (surface) => drawFigure(app.palette, figure, place.clientWidth, surface)));
+    this.figure.hidden = !cause?.figure;
+    if (cause?.figure) this.figure.replaceChildren(pictureElement(app, drawn, (surface) => drawFigure(app.palette, cause, place.clientWidth, surface)));
   }
 
   update() {

@@ -69,14 +69,19 @@ class Chart {
     };
     // A single operation, such as one long test command, would leave two plots empty.
     const hasOperations = data.run.operations.length > 1;
-    if (hasOperations) {
-      advance(0.44);
-      this.drawLatency(selected);
-      advance(0.3);
-      this.drawRates("Throughput: operations per second", data.completions);
+    /** The share of the height, whether the plot is drawn, and how. @type {[number, boolean, () => void][]} */
+    const plots = [
+      [0.44, hasOperations, () => this.drawLatency(selected)],
+      [0.3, hasOperations, () => this.drawRates("Throughput: operations per second", data.completions)],
+      [0.26, true, () => this.drawRates("Network: messages per second", data.messages)],
+      // A queue can grow without bound on a link that no client needs.
+      [0.26, Boolean(data.run.violation?.performance) && data.delays.times.length > 0, () => this.drawDelays()],
+    ];
+    const drawn = plots.filter(([, isDrawn]) => isDrawn);
+    for (const [share, , draw] of drawn) {
+      advance(share / drawn.reduce((sum, [other]) => sum + other, 0));
+      draw();
     }
-    advance(hasOperations ? 0.26 : 1);
-    this.drawRates("Network: messages per second", data.messages);
     return this;
   }
 
@@ -139,24 +144,47 @@ class Chart {
     });
   }
 
-  /** @param {number | undefined} selected */
-  drawLatency(selected) {
-    const { pen, ink, top, bottom, range: [from, to] } = this;
-    const { samples } = this.data;
-    // The scale covers the whole run, so that it stays the same while panning. Zero is drawn on the axis.
-    const powers = samples.filter(({ latency }) => latency > 0).map(({ latency }) => Math.log10(latency));
+  /**
+   * Draws the frame of a plot of durations, and returns where a duration lies in it.
+   * The scale covers all of them, so that it stays the same while panning. Zero is drawn on the axis.
+   * @param {string} title @param {number[]} spans
+   */
+  drawLogFrame(title, spans) {
+    const { top, bottom } = this;
+    const powers = spans.filter((span) => span > 0).map(Math.log10);
     const low = Math.floor(powers.reduce((a, b) => Math.min(a, b), powers[0] ?? 6));
     const high = Math.floor(powers.reduce((a, b) => Math.max(a, b), low)) + 1;
     const yOf = (/** @type {number} */ power) => bottom - (Math.max(0, power - low) / (high - low)) * (bottom - top);
     const stride = Math.ceil((14 * (high - low)) / (bottom - top));
     const ticks = Array.from({ length: high - low + 1 }, (_, i) => low + i).filter((_, i) => i % stride === 0);
-    this.drawFrame("Latency, by time of invocation", ticks.map((power) => [yOf(power), clock(10 ** power, 10 ** power)]));
+    this.drawFrame(title, ticks.map((power) => [yOf(power), clock(10 ** power, 10 ** power)]));
+    return (/** @type {number} */ span) => Math.round(yOf(Math.log10(span)));
+  }
+
+  drawDelays() {
+    const { range: [from, to], data: { delays: { times, spans } } } = this;
+    const yOf = this.drawLogFrame("Delay of messages between nodes, by time of delivery", spans);
+    const points = times.flatMap((time, i) => (time >= from && time <= to ? [{ x: Math.round(this.x(time)), y: yOf(spans[i]) }] : []));
+    this.drawPoints("delivered", this.thinned(points));
+  }
+
+  /** One mark is enough for each square of two pixels. @param {{x: number, y: number}[]} points */
+  thinned(points) {
+    return [...new Map(points.map(({ x, y }) => [(y >> 1) * this.pen.width + (x >> 1), [x, y]])).values()].flat();
+  }
+
+  /** @param {number | undefined} selected */
+  drawLatency(selected) {
+    const { pen, ink, left, right, range: [from, to] } = this;
+    const { samples, run } = this.data;
+    const limit = run.violation?.performance?.latencyLimit ?? 0;
+    const yOf = this.drawLogFrame("Latency, by time of invocation", [limit, ...samples.map(({ latency }) => latency)]);
     this.points = samples.filter(({ operation }) => operation.start >= from && operation.start <= to)
-      .map((sample) => ({ sample, x: Math.round(this.x(sample.operation.start)), y: Math.round(yOf(Math.log10(sample.latency))) }));
-    for (const outcome of OUTCOMES) {
-      // One mark is enough for each square of two pixels.
-      const cells = new Map(this.points.filter(({ sample }) => sample.outcome === outcome).map(({ x, y }) => [(y >> 1) * pen.width + (x >> 1), [x, y]]));
-      this.drawPoints(outcome, [...cells.values()].flat());
+      .map((sample) => ({ sample, x: Math.round(this.x(sample.operation.start)), y: yOf(sample.latency) }));
+    for (const outcome of OUTCOMES) this.drawPoints(outcome, this.thinned(this.points.filter(({ sample }) => sample.outcome === outcome)));
+    if (limit > 0) {
+      pen.segments([left, yOf(limit) + 0.5, right, yOf(limit) + 0.5], { stroke: ink.danger, width: 1.5, dash: [6, 3] });
+      pen.text(left + 4, yOf(limit) - 8, `bound: ${duration(limit)}`, { fill: ink.danger, size: 10, bold: true });
     }
     for (const { x, y, sample: { operation } } of this.points) {
       if (operation.part === "culprit") pen.marks("ring", [x, y], 6, { stroke: ink.danger, width: 2 });
@@ -168,7 +196,7 @@ class Chart {
   /** @param {string} name of a series @param {number[]} points */
   drawPoints(name, points) {
     const { shape, ink } = SERIES[name];
-    this.pen.marks(shape, points, name === "ok" ? 2 : 3.2, HOLLOW.has(shape) ? { stroke: this.ink[ink], width: 1.4 } : { fill: this.ink[ink] });
+    this.pen.marks(shape, points, name === "ok" ? 2 : name === "delivered" ? 1 : 3.2, HOLLOW.has(shape) ? { stroke: this.ink[ink], width: 1.4 } : { fill: this.ink[ink] });
   }
 
   /** @param {string} title @param {Record<string, number[]>} series sorted times */

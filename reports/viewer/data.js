@@ -144,6 +144,8 @@ const hasLog = (traces) => traces.some(({ log }) => log.lines.length + log.omitt
 class Trace {
   /** @type {ClusterData | null} */
   cluster = null;
+  /** It is made when it is first needed. @type {Waits | null} */
+  waits = null;
 
   /** @param {RunHeader} run @param {Record<string, Float64Array>} read @param {Log} log */
   constructor(run, read, log = { events: [], lines: [], omittedBefore: 0, omittedAfter: 0, hasGaps: false }) {

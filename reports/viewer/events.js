@@ -205,7 +205,8 @@ const drawOperations = (pen, { frame, ink }, { trace, rows, span, slice }) => {
   const texts = [];
   /** By lane: of bars within a pixel, the first is enough. */
   const covered = new Float64Array(rows.length).fill(-Infinity);
-  trace.run.operations.forEach(({ lane, asked, answer, outcome, part, order, start, end }) => {
+  trace.run.operations.forEach((operation) => {
+    const { lane, asked, outcome, part, order, start, end } = operation;
     const row = rows[lane];
     const pixels = span(start, end);
     if (!row || !pixels || (pixels[1] < covered[lane] + 2 && !part)) return;
@@ -215,7 +216,7 @@ const drawOperations = (pen, { frame, ink }, { trace, rows, span, slice }) => {
     bars.push({ box: [x, Math.round(middle(row)) - half, width, 2 * half + 1], outcome, part });
     const [left, until] = [Math.max(x, frame.left), Math.min(x + width, frame.width)];
     if (until - left < 26) return;
-    const words = [`${asked} → ${answer ?? outcome}`, asked].find((text) => pen.measure(text, 11) + 14 < until - left);
+    const words = [operationLabel(operation), asked].find((text) => pen.measure(text, 11) + 14 < until - left);
     if (words) texts.push([words, (left + until) / 2, middle(row), { fill: ink.text, align: "center" }]);
     // Its place in the order stands below the bar, if the lane is high enough.
     if (order !== null && row.height > 33) texts.push([`${order}.`, left + 2, middle(row) + half + (part ? 10.5 : 8), { fill: ink.muted, size: 9, bold: true }]);

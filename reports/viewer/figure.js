@@ -82,8 +82,14 @@ function stateText({ epochName }, { epoch, status }) {
   return `${epochName === null ? "" : epoch} ${status}`.trim();
 }
 
-/** @param {Palette} palette @param {Figure} figure @param {number} width @param {NewSurface} surface @returns {Picture} */
-function drawFigure(palette, figure, width, surface) {
+/** A frame can end with an event that has no row, such as a further copy. The last row before it then stands for it. @param {Cause} cause @param {number} event */
+function rowOfFrame({ rows }, event) {
+  return (rows.findLast((row) => row.event === event || (row.event < event && row.step !== null)) ?? rows[0])?.event ?? event;
+}
+
+/** @param {Palette} palette @param {Cause} cause one with a figure @param {number} width @param {NewSurface} surface @returns {Picture} */
+function drawFigure(palette, cause, width, surface) {
+  const figure = /** @type {Figure} */ (cause.figure);
   const layout = layOutFigure(figure, width);
   const pen = new Pen(surface(layout.width, layout.height), layout.width, layout.height);
   const { ink } = palette;
@@ -93,7 +99,7 @@ function drawFigure(palette, figure, width, surface) {
     const [left, top] = layout.boxes[index];
     const [heads, first] = [top + 1.5 * LINE_HEIGHT + 2, top + 2 * LINE_HEIGHT + 4];
     const middle = (/** @type {number} */ row) => first + row * ROW_HEIGHT + CELL_HEIGHT / 2;
-    pen.text(left, top + LINE_HEIGHT / 2, `(${String.fromCharCode(97 + index)}) ${frame.time}`, { fill: index === figure.frames.length - 1 ? ink.danger : ink.text, bold: true });
+    pen.text(left, top + LINE_HEIGHT / 2, `at ${frame.time}`, { fill: index === figure.frames.length - 1 ? ink.danger : ink.text, bold: true });
     pen.text(left, heads, figure.axis, { fill: ink.muted });
     figure.nodes.forEach((name, row) => pen.text(left, middle(row), name, { fill: frame.rows[row].status === "down" ? ink.muted : ink.text }));
     let x = left + layout.names;
@@ -110,7 +116,7 @@ function drawFigure(palette, figure, width, surface) {
   layout.legend.forEach((line, i) => pen.text(PADDING, layout.bottom + i * LINE_HEIGHT, line, { fill: ink.text }));
   drawCellKey(pen, palette, PADDING, layout.bottom + layout.legend.length * LINE_HEIGHT + 4, figure.isInspected);
   const title = [figure.title, ...figure.frames.map((frame) => frame.sentence)].join(" ").trim();
-  return { width: layout.width, height: layout.height, title, areas: layout.boxes.map((box, i) => ({ box, event: figure.frames[i].event, text: "Select this event" })) };
+  return { width: layout.width, height: layout.height, title, areas: layout.boxes.map((box, i) => ({ box, event: rowOfFrame(cause, figure.frames[i].event), text: "Select this step" })) };
 }
 
 /** Returns a picture as an element. A click on one of its areas selects the area's event, or follows its key. @param {App} app @param {number} run @param {(surface: NewSurface) => Picture} draw */

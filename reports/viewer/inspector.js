@@ -8,7 +8,7 @@ const MOST_LOG_LINES = 40;
 /** @param {App} app @param {Ref} ref @param {string} key @param {string} [words] */
 function eventLink(app, ref, key, words) {
   const trace = app.traces[ref[0]];
-  return h("button", { type: "button", class: "link", "data-key": key, onclick: () => app.select(ref) }, words ?? `${trace.words(ref[1])} on ${trace.laneName(ref[1])}`);
+  return h("button", { type: "button", class: "link", "data-key": key, "data-link": ref.join("."), onclick: () => app.focusOn(ref) }, words ?? `${trace.words(ref[1])} on ${trace.laneName(ref[1])}`);
 }
 
 /** @param {App} app @returns {(Node | null)[]} */

@@ -45,8 +45,8 @@ function drawPlotsPicture(plots, surface) {
 /** The picture of the open tab, or else the timeline. @param {App} app @param {Plots} plots @param {ClusterView} cluster @returns {(surface: NewSurface) => Picture} */
 function openPicture(app, plots, cluster) {
   const { main } = app.view;
-  const figure = app.traces[explainedRun(app)]?.run.cause?.figure;
-  if (main === "cause" && figure) return (surface) => drawFigure(app.palette, figure, FIGURE_WIDTH, surface);
+  const cause = app.traces[explainedRun(app)]?.run.cause;
+  if (main === "cause" && cause?.figure) return (surface) => drawFigure(app.palette, cause, FIGURE_WIDTH, surface);
   if (main === "cluster" && app.traces[app.active].cluster) return (surface) => cluster.draw(app.active, surface);
   return (surface) => (main === "plots" ? drawPlotsPicture(plots, surface) : drawPicture(app, surface));
 }

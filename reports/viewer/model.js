@@ -55,9 +55,9 @@ class States {
   /** Who led, when, and in which epoch. A leader that is down leads no more. */
   leaders() {
     const { run } = this.trace;
-    return this.roles.flatMap((spans, lane) => spans.filter(({ value, from, to }) => value === "leader" && to > from).map(({ from, to }) => {
+    return this.roles.flatMap((spans, lane) => spans.filter(({ value, from, to }) => value === "leader" && to > from).map(({ from, to, event }) => {
       const crash = run.down.find((d) => d.lane === lane && d.why === "crash" && d.from >= from && d.from < to);
-      return { lane, from, to: crash ? crash.from : to, epoch: this.value(lane, "epoch", this.trace.indexAt(from)) };
+      return { lane, event, from, to: crash ? crash.from : to, epoch: this.value(lane, "epoch", this.trace.indexAt(from)) };
     }));
   }
 

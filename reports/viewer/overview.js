@@ -37,6 +37,8 @@ class Overview extends Pane {
     // However small, it must be possible to see and to take it.
     this.brush.style.left = `${Math.min(x, this.width - 10)}px`;
     this.brush.style.width = `${Math.max(10, Math.min(this.width, this.x(to)) - x)}px`;
+    // A window that cannot move far would leave no room to begin a selection.
+    this.brush.classList.toggle("whole", Math.min(to, last) - Math.max(from, first) > 0.9 * (last - first));
     this.needle.style.left = `${this.x(cursor)}px`;
     this.brush.ariaValueNow = String(Math.round((100 * ((from + to) / 2 - first)) / (last - first)));
     this.brush.ariaValueText = windowWords(view);
@@ -122,12 +124,16 @@ class Overview extends Pane {
       const height = rivals.length > 0 ? (LEADERS - 2) / 2 : LEADERS - 2;
       const y = top + 1 + (rivals.some((other) => other.from < leader.from) ? height : 0);
       pen.rects([x, y, width, height], { fill: palette.lanes[leader.lane % LANE_COLOURS] });
-      const { name } = traces[run].run.lanes[leader.lane];
-      const labels = leader.epoch === "" ? [`${name} leads`, name] : [`${name} leads, ${fieldName(traces[run].run, "epoch")} ${leader.epoch}`, `${name} · ${leader.epoch}`, leader.epoch];
-      const words = labels.find((text) => pen.measure(text, 10) + 6 < width);
+      const words = leaderLabels(traces[run].run, leader).find((text) => pen.measure(text, 10) + 6 < width);
       if (words && rivals.length === 0) pen.text(x + 3, y + height / 2 + 0.5, words, { fill: palette.ink.back, size: 10, bold: true });
     }
   }
+}
+
+/** The labels of a leader's bar, the longest first. @param {RunHeader} run @param {{lane: number, epoch: string}} leader */
+function leaderLabels(run, { lane, epoch }) {
+  const { name } = run.lanes[lane];
+  return epoch === "" ? [`${name} leads`, name] : [`${name} leads, ${fieldName(run, "epoch")} ${epoch}`, `${name} · ${epoch}`, epoch];
 }
 
 /** @param {{from: number, to: number}} view */

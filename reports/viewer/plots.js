@@ -5,6 +5,9 @@
 const CHART_HEIGHTS = [470, 720];
 const TABLE_ROOM = 190;
 const PERCENTILES = { p50: 50, p95: 95, p99: 99, max: 100 };
+/** The number of slow operations that are listed, and of the waits of each. */
+const SLOWEST = 8;
+const LONGEST_WAITS = 3;
 
 class Plots extends Pane {
   /** @type {HTMLCanvasElement} */
@@ -96,7 +99,12 @@ class Plots extends Pane {
     if (place.hidden) return;
     const isStale = this.data?.run !== app.traces[app.active].run || app.touched("main", "hiddenOperations");
     const data = isStale || !this.data ? this.load() : this.data;
-    if (isStale || app.touched("plotFrom", "plotTo")) replaceKeepingFocus(one(".numbers", place), latencyTable(app, data, this.range), faultList(app, data, this.range));
+    if (isStale || app.touched("plotFrom", "plotTo")) {
+      const [from, to] = this.range;
+      const samples = data.samples.filter(({ operation }) => operation.start >= from && operation.start <= to);
+      const sections = [latencyTable(app, data.run, samples, this.range), drawSlowest(app, samples), faultList(app, data, this.range)];
+      replaceKeepingFocus(one(".numbers", place), ...sections.filter((part) => part !== null));
+    }
     this.paint();
   }
 
@@ -107,13 +115,15 @@ class Plots extends Pane {
     const samples = all.filter(({ type }) => !app.view.hiddenOperations.includes(type));
     replaceKeepingFocus(one(".choices", this.place), chipGroup(app, "Operation types", "hiddenOperations", samplesByType(all).slice(0, MOST_CHIPS).map(([type, group]) => [type, group.length])));
     one(".count", this.place).textContent = `${grouped(samples.length)} of ${grouped(all.length)} operations${ofRun(app)}`;
-    this.data = { run: trace.run, samples, completions: completionTimes(samples), messages: messageTimes(trace) };
+    this.data = { run: trace.run, samples, completions: completionTimes(samples), messages: messageTimes(trace), delays: messageDelays(trace) };
     return this.data;
   }
 
   get size() {
     const { clientWidth, clientHeight } = this.place;
-    return [Math.max(240, clientWidth), Math.max(CHART_HEIGHTS[0], Math.min(CHART_HEIGHTS[1], clientWidth < NARROW_CHART ? 540 : clientHeight - TABLE_ROOM))];
+    // The summary of a missed bound or an overload has the numbers, so its plots take the room of the table.
+    const below = this.data?.run.violation?.performance ? one(".controls", this.place).offsetHeight : TABLE_ROOM;
+    return [Math.max(240, clientWidth), Math.max(CHART_HEIGHTS[0], Math.min(CHART_HEIGHTS[1], clientWidth < NARROW_CHART ? 540 : clientHeight - below))];
   }
 
   paint() {
@@ -156,7 +166,7 @@ class Plots extends Pane {
     const cursor = Math.round(to) + app.shifts[app.active];
     if (Math.abs(x - anchor) > 4 && from < to) this.show(from, to);
     else if (sample) app.select([app.active, sample.operation.from]);
-    else app.change({ selected: null, cursor, ...app.windowOver(cursor) });
+    else app.select(null, { cursor, ...app.windowOver(cursor) });
   }
 
   endDrag() {
@@ -180,10 +190,10 @@ function describeFault({ what, from, to }) {
   return `${what} at ${clock(from, 1e6)}${to > from ? ` for ${duration(to - from)}` : ""}`;
 }
 
-/** The outcomes and percentiles of the operations in a range. Each percentile links to its operation. @param {App} app @param {PlotData} data @param {number[]} range */
-function latencyTable(app, { samples, run }, [from, to]) {
+/** The outcomes and percentiles of the operations in a range. Each percentile links to its operation. @param {App} app @param {RunHeader} run @param {Sample[]} samples @param {number[]} range */
+function latencyTable(app, run, samples, [from, to]) {
   if (run.operations.length === 0) return aside("This run has no client operations, so only its messages are plotted.");
-  const groups = samplesByType(samples.filter(({ operation }) => operation.start >= from && operation.start <= to));
+  const groups = samplesByType(samples);
   const rows = groups.slice(0, MOST_CHIPS).map(([type, group]) => h("tr", {}, h("th", { scope: "row" }, type),
     ...OUTCOMES.map((wanted) => h("td", {}, grouped(group.filter(({ outcome }) => outcome === wanted).length))),
     ...percentiles(group, Object.values(PERCENTILES)).map((sample, i) =>
@@ -191,6 +201,24 @@ function latencyTable(app, { samples, run }, [from, to]) {
   return section(`Operations invoked from ${windowWords({ from, to })}`, rows.length === 0 ? aside("None.")
     : h("div", { class: "wide", tabindex: "0", role: "group", "aria-label": "Outcomes and latency percentiles" }, stateTable(["operation", ...OUTCOMES, ...Object.keys(PERCENTILES)], rows)),
   aside(run.operations.length === 1 ? "This run has a single operation, so only its messages are plotted." : "Percentiles cover successful operations. All times are simulated."));
+}
+
+/** The slowest of some operations, each with its longest waits. @param {App} app @param {Sample[]} samples */
+function drawSlowest(app, samples) {
+  const trace = app.traces[app.active];
+  const slowest = afterStartup(trace.run, samples).sort((a, b) => b.latency - a.latency).slice(0, SLOWEST);
+  if (slowest.length < 2) return null;
+  // The events of a program do not say which request they serve.
+  const waits = trace.isProgram ? null : (trace.waits ??= new Waits(trace));
+  const item = (/** @type {Sample} */ { operation, outcome, latency }) => {
+    const parts = waits?.of(operation) ?? [];
+    const rest = parts.slice(LONGEST_WAITS).reduce((sum, [, span]) => sum + span, 0);
+    const words = [...parts.slice(0, LONGEST_WAITS).map(([resource, span]) => `${duration(span)} ${resource}`), ...(rest > 0 ? [`${duration(rest)} elsewhere`] : [])];
+    const title = `${duration(latency)}: ${shortened(operation.asked, 40)} at ${clock(operation.start, 1e6)}${outcome === "ok" ? "" : `, ${outcome}`}`;
+    return h("li", {}, eventLink(app, [app.active, operation.from], `slow-${operation.from}`, title), h("p", {}, words.join(" · ")));
+  };
+  return section("Slowest operations", h("ol", { class: "slowest" }, ...slowest.map(item)),
+    aside(waits ? "The waits are those on the critical path. " : "", "The start-up is left out."));
 }
 
 /** @param {App} app @param {PlotData} data @param {number[]} range */

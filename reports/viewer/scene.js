@@ -7,6 +7,12 @@ const MOST_SHAPES = 8000;
 const ROW_HEIGHTS = { node: 46, client: 36, world: 40, heading: 24 };
 const HATCH_GAP = 7;
 
+// Search finds these labels, too.
+const STOP_LABELS = { pause: "paused", crash: "crashed" };
+const CONFLICT_LABEL = "conflicts with the violation";
+const violationLabel = (/** @type {Violation} */ { property }) => `${property} violated`;
+const operationLabel = (/** @type {Operation} */ { asked, answer, outcome }) => `${asked} → ${answer ?? outcome}`;
+
 /** Points, by what they are drawn with. @template K @extends {Map<K, number[]>} */
 class Bundles extends Map {
   /** @param {K} key @param {...number} points */
@@ -148,9 +154,9 @@ function drawMarkers(pen, { frame, view, panels, ink, diverges }) {
       pen.text(fits ? x + 9 : x - 9, y, words, { fill: style.stroke, bold: true, align: fits ? "left" : "right" });
     };
     const { violation } = trace.run;
-    violation?.against.forEach((event, i) => mark(trace.time[event], top + 22, i === 0 ? "conflicts with the violation" : "", { stroke: ink.danger, width: 1, dash: [3, 3] }));
+    violation?.against.forEach((event, i) => mark(trace.time[event], top + 22, i === 0 ? CONFLICT_LABEL : "", { stroke: ink.danger, width: 1, dash: [3, 3] }));
     if (violation) {
-      mark(violation.t, top + 8, `${violation.property} violated`, { stroke: ink.danger, width: 2 });
+      mark(violation.t, top + 8, violationLabel(violation), { stroke: ink.danger, width: 2 });
       pen.marks("down", [place(violation.t), top + 6], 6, { fill: ink.danger });
     }
     const at = panels.length > 1 ? diverges?.at[run] : undefined;
@@ -246,7 +252,7 @@ const drawDown = (pen, { frame, ink }, { trace, rows, x: place, span }) => {
     if (paused) hatch(lines, pixels[0], row.y + 5, width, row.height - 10, place(from));
     else pen.marks("cross", [place(from), middle(row)], 5, { stroke: ink.danger, width: 2 });
     if (width <= 66) continue;
-    const [x, y, word] = [Math.max(pixels[0], frame.left) + 12, paused ? row.y + row.height - 10 : middle(row), paused ? "paused" : "crashed"];
+    const [x, y, word] = [Math.max(pixels[0], frame.left) + 12, paused ? row.y + row.height - 10 : middle(row), STOP_LABELS[why]];
     pen.rects([x - 2, y - 7, pen.measure(word, 11) + 4, 14], { fill: ink.back });
     pen.text(x, y, word, { fill: ink.muted });
   }

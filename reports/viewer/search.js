@@ -13,25 +13,39 @@ function timesShownAs(query) {
   return [time - digit / 2, time + digit];
 }
 
-/** The texts that the Cause tab and the Summary attach to events. @param {RunHeader} run @returns {[event: number, text: string][]} */
+/** @param {number} event @param {...string} texts @returns {[event: number, text: string]} */
+const told = (event, ...texts) => [event, texts.join("\n")];
+
+/** The texts that the Cause tab and the Summary attach to events. @param {RunHeader} run */
 function narration({ cause, faults, timeline = [] }) {
-  /** @type {(event: number, ...texts: string[]) => [number, string]} */
-  const told = (event, ...texts) => [event, texts.join("\n")];
   return [
     ...faults.map(({ event, what }) => told(event, what)),
     ...timeline.flatMap(({ event, text }) => (event === null ? [] : [told(event, text)])),
-    ...(cause?.rows ?? []).map(({ event, time, text, why, effects, fields = [], sources = [] }) => told(event, time, text, why ?? "", ...effects, ...fields, ...sources.flat())),
-    ...(cause?.figure?.frames ?? []).map(({ event, time, sentence }) => told(event, time, sentence)),
+    ...(cause?.rows ?? []).map(({ event, time, label, text, why, effects, fields = [], sources = [] }) => told(event, time, label, text, why ?? "", ...effects, ...fields, ...sources.flat())),
+    ...(cause?.figure?.frames ?? []).map(({ event, time, sentence }) => told(rowOfFrame(/** @type {Cause} */ (cause), event), time, sentence)),
+  ];
+}
+
+/** The labels that the timeline and the overview draw, apart from those of faults and packets. @param {States} states */
+function drawnLabels(states) {
+  const { trace } = states;
+  const { violation, down } = trace.run;
+  const blamed = violation?.event ?? null;
+  return [
+    ...states.leaders().map((leader) => told(leader.event, ...leaderLabels(trace.run, leader).slice(0, 2))),
+    ...down.map(({ from, why }) => told(Math.max(0, trace.indexAt(from)), STOP_LABELS[why])),
+    ...(violation && blamed !== null ? [told(blamed, violationLabel(violation))] : []),
+    ...(violation?.against ?? []).map((event) => told(event, CONFLICT_LABEL)),
   ];
 }
 
 /**
- * The events that contain the query in a cell of the Table tab, a change of state or a log line. Of these, only the listed ones count.
+ * The events that contain the query in a cell of the Table tab, a change of state, an operation or a log line. Of these, only the listed ones count.
  * A narrated event counts in any case, because no filter hides its text.
- * @param {Trace} trace @param {number[]} listed @param {string} query
+ * @param {States} states @param {number[]} listed @param {string} query
  */
-function matchingEvents(trace, listed, query) {
-  const pattern = patternOf(query);
+function matchingEvents(states, listed, query) {
+  const [{ trace }, pattern] = [states, patternOf(query)];
   if (!pattern) return [];
   const { run, time, id, kind, lane, label, detail, log, isProgram } = trace;
   const names = run.kinds.map((key) => `${key}\n${kindName(key)}`);
@@ -39,12 +53,13 @@ function matchingEvents(trace, listed, query) {
   const details = run.details.map((text, index) => pattern.test(text) || pattern.test(trace.detailText(index)));
   const matching = new Set(log.events.filter((_, line) => pattern.test(log.lines[line])));
   trace.changeEvent.forEach((event, c) => pattern.test(`${fieldName(run, run.fields[trace.changeField[c]])} ${run.values[trace.changeValue[c]]}`) && matching.add(event));
+  for (const operation of run.operations) if (pattern.test(operationLabel(operation))) matching.add(operation.from);
   const [from, to] = timesShownAs(query.trim()) ?? [0, 0];
   const number = Number(/^(?:(?:\S+ )?#)?(\d+)$/.exec(query.trim())?.[1]);
   const isNumbered = (/** @type {number} */ event) => id[event] === number && pattern.test(`${trace.laneName(event)} #${number}`);
   const found = listed.filter((event) => kinds[kind[event]] || lanes[lane[event]] || labels[label[event]] || details[detail[event]] || matching.has(event)
     || (time[event] >= from && time[event] < to) || isNumbered(event) || (isProgram && pattern.test(trace.captionOf(event))));
-  const narrated = narration(run).filter(([, text]) => pattern.test(text)).map(([event]) => event);
+  const narrated = [...narration(run), ...drawnLabels(states)].filter(([, text]) => pattern.test(text)).map(([event]) => event);
   return narrated.length === 0 ? found : [...new Set([...found, ...narrated])].sort((a, b) => a - b);
 }
 
@@ -97,17 +112,40 @@ class Matches extends Pane {
     if (view.main === "log") return;
     const [run, event] = view.selected ?? [0, -1];
     const events = runs.reduce((sum, other) => sum + hits[other].length, 0);
-    const count = events > 0 ? matchCount(hits[run].indexOf(event), events) : matchCount(this.at, this.ranges.length);
+    const count = events > 0 ? matchCount(this.ordered(run).indexOf(event), events) : matchCount(this.at, this.ranges.length);
     one("#hits").textContent = isOwn || view.query.trim() === "" ? "" : count;
   }
 
-  /** Selects the next matching event, seen from the selection or the cursor. If none matches, it scrolls to the next matching text. @param {number} step */
+  /** The events that have a row, if the Cause tab is open. @param {number} run */
+  rows(run) {
+    const { view, traces } = this.app;
+    return view.main === "cause" ? new Set(traces[run].run.cause?.rows.map(({ event }) => event)) : null;
+  }
+
+  /** The matching events in the order in which they are visited: those with a row come first. @param {number} run */
+  ordered(run) {
+    const [hits, rows] = [this.app.hits[run], this.rows(run)];
+    return rows ? [...hits.filter((event) => rows.has(event)), ...hits.filter((event) => !rows.has(event))] : hits;
+  }
+
+  /** The match that follows the selection or the cursor, or precedes it. @param {number} run @param {number} step */
+  next(run, step) {
+    const { app } = this;
+    const [hits, selected] = [this.ordered(run), app.view.selected?.[0] === run ? app.view.selected[1] : -1];
+    const at = hits.indexOf(selected);
+    const index = at >= 0 ? at + step : this.rows(run) ? Math.min(step, 0) : beside(hits, selected >= 0 ? selected : app.now(run), step);
+    return hits[(index + hits.length) % hits.length];
+  }
+
+  /** Selects the next matching event where it can be seen. If none matches, it scrolls to the next matching text. @param {number} step */
   hit(step) {
     const { app, ranges } = this;
     const run = [app.active, ...app.runs].find((other) => app.hits[other].length > 0);
     if (run !== undefined) {
-      const [hits, now] = [app.hits[run], app.view.selected?.[0] === run ? app.view.selected[1] : app.now(run)];
-      app.select([run, hits[(beside(hits, now, step) + hits.length) % hits.length]]);
+      const event = this.next(run, step);
+      const isInSummary = app.view.side === "story" && ranges.some(({ startContainer }) => startContainer.parentElement?.closest(`#side [data-link="${run}.${event}"]`));
+      const lacksRow = this.rows(run)?.has(event) === false;
+      app.select([run, event], isInSummary ? { side: "story" } : lacksRow ? { main: "table" } : {});
     } else if (ranges.length > 0) {
       this.at = (Math.max(this.at, -step) + step + ranges.length) % ranges.length;
       ranges[this.at].startContainer.parentElement?.scrollIntoView({ block: "nearest" });

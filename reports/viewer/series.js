@@ -14,6 +14,13 @@ function samplesOf({ run }) {
   }));
 }
 
+/** Omits the operations of the start-up, as the figures of a run do. It ends with the first success, or an earlier fault. @param {RunHeader} run @param {Sample[]} samples */
+function afterStartup({ operations, faults }, samples) {
+  const fault = faults.find(({ from }) => from > 0)?.from ?? Infinity;
+  const success = operations.reduce((first, { outcome, end }) => (outcome === "ok" ? Math.min(first, end) : first), Infinity);
+  return samples.filter(({ operation: { start, end } }) => (success < fault ? start >= success : end > fault || fault === Infinity));
+}
+
 /** Groups samples by type, the most frequent first. @param {Sample[]} samples */
 function samplesByType(samples) {
   /** @type {Map<string, Sample[]>} */
@@ -63,7 +70,14 @@ function messageTimes(trace) {
   for (let event = 0; event < trace.count; event++) {
     const kind = trace.kindOf(event);
     if (kind === "dropped") lost.push(trace.time[event]);
-    else if (kind === "message" || ((kind === "request" || kind === "answer") && trace.hasLine(event))) delivered.push(trace.time[event]);
+    else if (kind === "message" || kind === "request" || (kind === "answer" && trace.hasLine(event))) delivered.push(trace.time[event]);
   }
   return { delivered, lost: lost.sort((a, b) => a - b) };
+}
+
+/** The delays of the messages between nodes, as far as their causes are their senders. @param {Trace} trace @returns {Delays} */
+function messageDelays(trace) {
+  const { time, cause, flags } = trace;
+  const events = [...time.keys()].filter((event) => trace.kindOf(event) === "message" && trace.hasLine(event) && !(flags[event] & HELD));
+  return { times: events.map((event) => time[event]), spans: events.map((event) => time[event] - time[cause[event]]) };
 }

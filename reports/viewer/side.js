@@ -12,48 +12,72 @@ const SOURCES = {
 class Side extends Pane {
   showTab = bindTabs(this.app, "side");
   panel = one("#side-panel");
+  /** The tab that the panel shows. @type {SideTab} */
+  drawn = "story";
+  /** What each tab looked like when it was last shown. Elements are named by their `data-key`. @type {Map<SideTab, {top: number, open: Set<unknown>, focused: unknown}>} */
+  memory = new Map();
 
   update() {
     const { app, panel } = this;
-    const { side } = app.view;
+    const { side, selected } = app.view;
     const draw = { story: drawStory, event: drawEvent, state: drawState, filters: drawFilters }[side];
     if (!app.touched("side", ...SOURCES[side])) return;
     this.showTab();
     panel.setAttribute("aria-labelledby", `tab-${side}`);
-    // What is focused is drawn anew, too: it keeps the focus by its name, as what was unfolded stays so.
-    const focused = panel.contains(document.activeElement) ? document.activeElement?.getAttribute("data-key") : null;
-    const open = new Set([...every("details[open] > [data-key]", panel)].map((summary) => summary.dataset.key));
-    const top = app.touched("side", "selected") ? 0 : panel.scrollTop;
+    const hasFocus = panel.contains(document.activeElement);
+    this.memory.set(this.drawn, {
+      top: panel.scrollTop, open: new Set([...every("details[open] > [data-key]", panel)].map((summary) => summary.dataset.key)),
+      focused: hasFocus ? document.activeElement?.getAttribute("data-key") : null,
+    });
+    this.drawn = side;
     panel.replaceChildren(...draw(app).filter((node) => node !== null));
-    panel.scrollTop = top;
-    for (const element of every("[data-key]", panel)) {
-      const key = element.dataset.key;
-      if (open.has(key)) element.parentElement?.setAttribute("open", "");
-      if (key === focused) element.focus();
-    }
+    const { top = 0, open, focused } = this.memory.get(side) ?? {};
+    const named = [...every("[data-key]", panel)];
+    for (const element of named) if (open?.has(element.dataset.key)) element.parentElement?.setAttribute("open", "");
+    if (hasFocus) (named.find((element) => element.dataset.key === focused) ?? panel).focus({ preventScroll: true });
+    panel.scrollTop = side !== "story" && app.touched("side", "selected") ? 0 : top;
+    if (side !== "story") return;
+    const links = every(`[data-link="${selected?.join(".")}"]`, panel);
+    for (const link of links) link.ariaCurrent = "true";
+    if (app.touched("selected")) [...links].find((link) => link.checkVisibility())?.scrollIntoView({ block: "nearest" });
   }
 }
 
 /** @param {App} app @returns {(Node | null)[]} */
 function drawStory(app) {
-  const { run, count, isProgram } = app.traces[app.active];
-  const { violation, cause } = run;
+  const { run, count } = app.traces[app.active];
+  const { violation } = run;
   const { diverges, tool } = app.header;
   const events = run.events && run.events > count ? `${grouped(run.events)} events (${grouped(count)} recorded; the others had no effect)` : `${grouped(count)} events`;
   return [
     diverges ? section("Divergence", h("div", { class: "why" }, ...diverges.why.map((line) => h("p", {}, line)),
       act("Go to the first difference", "d"))) : null,
-    ...(violation && cause ? drawCause(app, cause, violation) : []),
-    violation
-      ? (cause && (isProgram || /^(invariant|linearizability)\//.test(violation.property)) ? folded : section)("Counterexample", ...drawViolation(app, violation))
-      : section("Result", h("p", {}, run.verdict === "pass" ? "No checked property was violated." : "No violation was found, but the check was inconclusive.")),
-    run.summary?.length || run.timeline?.length ? (violation ? folded : section)("This run", drawSummary(app, run)) : null,
+    ...(violation
+      ? drawFailure(app, violation)
+      : [section("Result", h("p", {}, run.verdict === "pass" ? "No checked property was violated." : "No violation was found, but the check was inconclusive."))]),
+    run.summary?.length || run.timeline?.length ? (violation && !violation.performance ? folded : section)("This run", drawSummary(app, run)) : null,
     run.bugDoc ? folded("Planted bug", h("p", {}, run.bugDoc)) : null,
     drawProperties(run.properties, app.view.main === "cause" ? Infinity : app.view.cursor - app.shifts[app.active]),
     section("Trace",
       aside(`${events} in ${clock(run.end, run.end / 1000)} of simulated time. Digest `, h("code", {}, run.digest), `, written by Shaketable ${tool}.`),
       run.truncated > 0 ? aside(`To keep this file small, the details of ${grouped(run.truncated)} events were omitted. Replay the run to see them.`) : null),
   ];
+}
+
+/** The measurements of a missed bound or an overload, or else the causal slice, if there is one. @param {App} app @param {Violation} violation */
+function drawFailure(app, violation) {
+  const trace = app.traces[app.active];
+  const { cause } = trace.run;
+  const { performance, property, message, story } = violation;
+  if (performance && !(cause && app.view.main === "cause")) {
+    return [
+      h("section", { class: "summary" }, h("h2", { class: "anomaly" }, cause ? "Overload" : "Missed bound"), h("p", { class: "message" }, message),
+        h("ul", { class: "findings" }, ...[...story, ...(cause?.advice ? [cause.advice] : [])].map((line) => h("li", {}, line)))),
+      performance.isPlotted ? drawSlowest(app, samplesOf(trace)) : null,
+    ];
+  }
+  const isRepeated = cause && (trace.isProgram || /^(invariant|linearizability)\//.test(property));
+  return [...(cause ? drawCause(app, cause, violation) : []), (isRepeated ? folded : section)("Counterexample", ...drawViolation(app, violation))];
 }
 
 /** The figures precede the timeline, which can be long. @param {App} app @param {RunHeader} run */
@@ -125,7 +149,7 @@ function drawFilters(app) {
     chips(app, "Labels", "hiddenLabels", counted("label", "labels")),
     chips(app, "Lanes", "hiddenLanes", [...lanes].map((name) => [name, null])),
     hiddenKinds.length + hiddenLabels.length + hiddenLanes.length + app.view.connection.length > 0 ? h("p", { class: "spaced" }, act("Show all", "a")) : null,
-    aside("Alt-click a filter to show only that one. Messages to a hidden lane are drawn as dashed stubs."),
+    aside("Messages to a hidden lane are drawn as dashed stubs."),
   ];
 }
 
@@ -142,18 +166,20 @@ function toggled(names, name) {
 /** @param {App} app @param {string} title @param {FilterKey} key @param {[string, number | null][]} names */
 function chipGroup(app, title, key, names) {
   const hidden = app.view[key];
-  /** @param {string} name @param {boolean} alone */
-  const toggle = (name, alone) => {
-    const others = names.map(([other]) => other).filter((other) => other !== name);
-    const isAlone = !hidden.includes(name) && others.every((other) => hidden.includes(other));
-    app.change({ [key]: !alone ? toggled(hidden, name) : isAlone ? [] : others });
-  };
-  return h("div", { class: "chips", role: "group", "aria-label": title },
-    ...names.map(([name, count]) => chip(name, count, !hidden.includes(name), (alone) => toggle(name, alone), key)));
+  const all = names.map(([name]) => name);
+  const shown = all.filter((name) => !hidden.includes(name));
+  const option = (/** @type {string} */ name) => h("option", { value: name, selected: shown.length === 1 && shown[0] === name }, `Only ${key === "hiddenKinds" ? kindName(name) : name}`);
+  const choose = h("select", {
+    "aria-label": `${title} to show`, "data-key": `only-${key}`,
+    onchange: () => app.change({ [key]: choose.value === "" ? [] : all.filter((name) => name !== choose.value) }),
+  }, shown.length === all.length || shown.length === 1 ? null : h("option", { disabled: true, selected: true }, `${shown.length} of ${all.length}`), h("option", { value: "" }, "All"), ...all.map(option));
+  // Of two names, one click leaves the other.
+  return h("div", { class: "chips", role: "group", "aria-label": title }, all.length > 2 ? choose : null,
+    ...names.map(([name, count]) => chip(name, count, !hidden.includes(name), () => app.change({ [key]: toggled(hidden, name) }), key)));
 }
 
-/** @param {string} name @param {number | null} count @param {boolean} on @param {(alone: boolean) => void} toggle @param {string} group */
+/** @param {string} name @param {number | null} count @param {boolean} on @param {() => void} toggle @param {string} group */
 function chip(name, count, on, toggle, group = "routine") {
-  return h("button", { type: "button", class: "chip", "aria-pressed": String(on), "data-key": `${group}-${name}`, onclick: (/** @type {MouseEvent} */ event) => toggle(event.altKey) },
+  return h("button", { type: "button", class: "chip", "aria-pressed": String(on), "data-key": `${group}-${name}`, onclick: toggle },
     h("span", { "aria-hidden": "true", class: "tick" }, on ? "✓" : ""), group === "hiddenKinds" ? kindName(name) : name, count === null ? null : h("span", { class: "number" }, grouped(count)));
 }

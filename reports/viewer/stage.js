@@ -86,7 +86,7 @@ class Stage extends Pane {
       const [run, lane] = (element.dataset.ref ?? "").split(".").map(Number);
       const time = cursor - app.shifts[run];
       const down = app.traces[run].run.down.find((d) => d.lane === lane && d.from <= time && time < d.to);
-      const words = down ? { pause: "paused", crash: "crashed" }[down.why] : roleOf(app, run, lane);
+      const words = down ? STOP_LABELS[down.why] : roleOf(app, run, lane);
       if (element.lastChild && element.lastChild.textContent !== words) element.lastChild.textContent = words;
       element.ariaPressed = String(chosen?.[0] === run && chosen[1] === lane);
     }
@@ -152,7 +152,7 @@ class Stage extends Pane {
     const hit = pick(scene, up.offsetX, up.offsetY);
     const cursor = Math.round(timeAt(scene.frame, up.offsetX));
     if (hit) app.select(hit);
-    else app.change({ selected: null, cursor }, app.view.selected !== null);
+    else app.select(null, { cursor });
   }
 
   /** @param {PointerEvent} move */

@@ -16,6 +16,8 @@ interface Violation {
   property: string; message: string; event: number | null; t: number; lane: number | null; story: string[];
   /** Events before it that it does not go together with. */
   against: number[];
+  /** Of a missed bound or an overload: whether the plots explain it, and its limit on latency. */
+  performance?: { isPlotted: boolean; latencyLimit: number | null } | null;
 }
 // Where the data says null for "to the end of the run", reading it fills in the end.
 /** `links` lists the sender and the receiver of each cut link. */
@@ -25,6 +27,8 @@ interface Operation {
   lane: number; asked: string; answer: string | null; outcome: "ok" | "failed" | "unknown";
   /** Events. */
   from: number; to: number | null; part: "culprit" | "story" | null; order: number | null;
+  /** The answered attempt, or else the last one that a node took. Its event counts from `from`. */
+  received?: [event: number, attempt: number] | null;
   /** Times, which reading it fills in. */
   start: number; end: number;
 }
@@ -120,8 +124,11 @@ interface Exchange {
 }
 interface LogEntry { type: "line" | "fault" | "recovery" | "violation"; time: number; event: number; text: string }
 interface Sample { operation: Operation; type: string; outcome: Operation["outcome"] | "pending"; latency: number }
+type Wait = [resource: string, span: number];
 /** `completions` and `messages` hold sorted times, by series. */
-interface PlotData { run: RunHeader; samples: Sample[]; completions: Record<string, number[]>; messages: Record<string, number[]> }
+interface PlotData { run: RunHeader; samples: Sample[]; completions: Record<string, number[]>; messages: Record<string, number[]>; delays: Delays }
+/** The messages that were delivered, in order: when, and how long after they were sent. */
+interface Delays { times: number[]; spans: number[] }
 type FilterKey = "hiddenKinds" | "hiddenLabels" | "hiddenLanes" | "hiddenLogs" | "hiddenOperations";
 
 /** What is looked at, and how: all of it is in the address, after `#`. */

@@ -22,8 +22,8 @@ macro_rules! scripts {
 }
 
 scripts! {
-    "data.js" "programs.js" "traffic.js" "cluster.js" "model.js" "entries.js" "series.js" "address.js" "pen.js"
-    "scene.js" "events.js" "dom.js" "app.js" "overview.js" "stage.js" "bars.js" "search.js" "race.js"
+    "data.js" "programs.js" "traffic.js" "cluster.js" "model.js" "entries.js" "series.js" "waits.js" "address.js"
+    "pen.js" "scene.js" "events.js" "dom.js" "app.js" "overview.js" "stage.js" "bars.js" "search.js" "race.js"
     "figure.js" "cluster-view.js" "cause.js" "side.js" "inspector.js" "grid.js" "table.js" "log.js" "requests.js"
     "chart.js" "plots.js" "keys.js" "main.js"
 }

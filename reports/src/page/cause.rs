@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::performance::misses_bound;
 use crate::cause::contents::cut;
 use crate::cause::{Explanation, Lifeline, Mark, Request, Row, code, explain, rounded};
 use crate::recording::{Fate, Operation, Part, Recording};
@@ -10,6 +11,7 @@ use crate::recording::{Fate, Operation, Part, Recording};
 const MAX_RESULT: usize = 48;
 
 pub(super) fn cause(recording: &Recording) -> Option<Value> {
+    recording.violation().filter(|violation| !misses_bound(violation))?;
     let Explanation { summary, figure, lanes, rows } = explain(recording)?;
     let operation = |operation: &Operation| {
         let unanswered = if operation.fate == Fate::Failed { "failed" } else { "unknown" };

@@ -10,6 +10,7 @@ mod columns;
 mod data;
 mod disks;
 mod log;
+mod performance;
 mod run;
 #[cfg(test)]
 mod tests;

@@ -4,9 +4,10 @@ use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::columns::{Columns, steps};
+use super::performance::performance;
 use super::{Property, Shown};
 use crate::cause::{faults, lanes};
-use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Part, Place, Recording, Stop, Table};
+use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Operation, Part, Place, Recording, Stop, Table};
 
 /// The most cut links on a page. The faults before those have only their description.
 const MAX_LINKS: usize = 100_000;
@@ -80,6 +81,7 @@ fn violation(recording: &Recording) -> Option<Value> {
         "lane": lane,
         "against": violation.against.iter().map(|place| place.0).collect::<Vec<_>>(),
         "story": violation.story.iter().skip(1).collect::<Vec<_>>(),
+        "performance": performance(violation),
     }))
 }
 
@@ -125,10 +127,37 @@ struct ShownOperation<'a> {
     to: Option<u32>,
     part: Option<&'static str>,
     order: Option<u32>,
+    /// The event in which a node took the decisive attempt, counted from `from`, and the number of
+    /// that attempt.
+    received: Option<(u32, u32)>,
+}
+
+/// Finds the request of each operation: the attempt that was answered, or else the last one that a
+/// node took. The causes of events do not lead to it, because a retry has none.
+fn requests(recording: &Recording) -> Vec<Option<(u32, u32)>> {
+    let (mut ids, mut requests) = (Table::default(), Vec::<Vec<(Place, &str)>>::new());
+    let kind = recording.kinds.find("request");
+    for (place, event) in recording.placed().filter(|(_, event)| Some(event.kind) == kind) {
+        let Some(attempt) = event.operation.as_deref() else { continue };
+        let index = ids.name(attempt.split('.').next().unwrap_or(attempt)).0 as usize;
+        requests.resize(ids.words().len(), Vec::new());
+        requests[index].push((place, attempt));
+    }
+    let request = |operation: &Operation| {
+        let all = requests[ids.find(&operation.id)?.0 as usize].iter();
+        let mut timely = all.filter(|(place, _)| operation.to.is_none_or(|end| *place < end));
+        let answered = operation.to.filter(|_| operation.fate == Fate::Ok);
+        let answered = answered.and_then(|end| recording.event(end).operation.as_deref());
+        let (place, attempt) = timely.clone().find(|(_, it)| Some(*it) == answered).or(timely.next_back())?;
+        let number = attempt.split_once('.').and_then(|(_, number)| number.parse().ok());
+        Some((place.0.checked_sub(operation.from.0)?, number.unwrap_or(1)))
+    };
+    recording.operations.iter().map(request).collect()
 }
 
 fn operations<S: Serializer>(recording: &Recording, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(recording.operations.iter().map(|operation| ShownOperation {
+    let operations = recording.operations.iter().zip(requests(recording));
+    serializer.collect_seq(operations.map(|(operation, received)| ShownOperation {
         id: &operation.id,
         lane: operation.lane.0,
         asked: &operation.asked,
@@ -145,6 +174,7 @@ fn operations<S: Serializer>(recording: &Recording, serializer: S) -> Result<S::
             Part::Story => "story",
         }),
         order: operation.order,
+        received,
     }))
 }
 

@@ -11,11 +11,29 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.mi
 const SHOTS = fileURLToPath(new URL("../shots/", import.meta.url));
 const ARGUMENTS = ["--no-sandbox", "--disable-gpu", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run", "--disable-quic"];
 
+/**
+ * Playwright expects more of WebDriver BiDi than Firefox has, and no option changes that. This drops
+ * the command that sets the colour scheme, and gives each download the id that Firefox 153 omits.
+ */
+async function launchFirefox(executablePath) {
+  const browser = await firefox.launch({ executablePath, channel: "moz-firefox" });
+  const session = browser._connection.toImpl(browser)._browserSession;
+  const send = session.send.bind(session);
+  session.send = async (method, ...rest) => (method === "emulation.setMediaFeaturesOverride" ? {} : send(method, ...rest));
+  const transport = session.connection._transport;
+  const { onmessage } = transport;
+  transport.onmessage = (message) => {
+    if (message.method?.startsWith("browsingContext.download")) message.params.download ??= message.params.url;
+    onmessage(message);
+  };
+  return browser;
+}
+
 export class Browser {
   static async launch() {
     const self = new Browser();
     const { CHROMIUM = "/usr/bin/chromium", FIREFOX } = process.env;
-    self.browser = await (FIREFOX ? firefox.launch({ executablePath: FIREFOX, channel: "moz-firefox" }) : chromium.launch({ executablePath: CHROMIUM, args: ARGUMENTS }));
+    self.browser = await (FIREFOX ? launchFirefox(FIREFOX) : chromium.launch({ executablePath: CHROMIUM, args: ARGUMENTS }));
     self.folder = mkdtempSync(join(tmpdir(), "shaketable-viewer-"));
     mkdirSync(SHOTS, { recursive: true });
     return self;
@@ -91,4 +109,19 @@ export async function press(page, ...keys) {
 export async function saved(page, selector) {
   const [download] = await Promise.all([page.waitForEvent("download"), page.click(selector)]);
   return readFileSync(await download.path(), "utf8");
+}
+
+export const texts = (page, selector) => page.locator(selector).allTextContents();
+
+/** Types a query, and returns the count of its matches. */
+export async function search(page, query) {
+  await page.fill("#search", query);
+  await settle(page);
+  return page.locator("#hits").textContent();
+}
+
+export async function isInView(page, selector) {
+  await settle(page);
+  const { y, height } = await page.locator(selector).first().boundingBox();
+  return y >= 0 && y + height <= page.viewportSize().height + 1;
 }

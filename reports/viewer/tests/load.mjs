@@ -2,11 +2,11 @@
 import { readFileSync } from "node:fs";
 import vm from "node:vm";
 
-const SCRIPTS = ["data.js", "programs.js", "traffic.js", "model.js", "entries.js", "series.js", "address.js"];
+const SCRIPTS = ["data.js", "programs.js", "traffic.js", "model.js", "entries.js", "series.js", "waits.js", "address.js"];
 const NAMES = [
   "varints", "readPage", "Trace", "States", "Shown", "causalSlice", "readableHops", "densityOf", "lowerBound",
   "initialState", "writeAddress", "readAddress", "SLICE_LIMIT", "SLICE_READABLE",
-  "severityOf", "ratesOf",
+  "severityOf", "ratesOf", "Waits",
 ];
 
 export function load() {

@@ -84,7 +84,7 @@ test("filters by kind, label, lane and routine change what is shown", async () =
   await page.locator('[data-key="routine-Heartbeats and other routine events"]').click();
   await settle(page);
   assert.equal(await shownCount(page), cluster.events.filter(kept).length);
-  await page.locator('[data-key="hiddenKinds-ask"]').click({ modifiers: ["Alt"] });
+  await page.getByLabel("Event types to show").selectOption("ask");
   await settle(page);
   assert.equal(await shownCount(page), cluster.events.filter((event) => event.kind === "ask").length);
   await page.getByRole("button", { name: "Show all" }).click();

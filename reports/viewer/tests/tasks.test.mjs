@@ -1,12 +1,10 @@
 // What users do with the pages that the program writes: each control is used, and its result is read from the screen.
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { pathToFileURL } from "node:url";
-import { Browser, barriers, press, settle } from "./browser.mjs";
-import { PROGRAM, ROOT, misplaced } from "./pictures.mjs";
+import { Browser, barriers, isInView, press, search, settle, texts } from "./browser.mjs";
+import { ROOT, misplaced, openRun, replay } from "./pictures.mjs";
 
 const RUNS = {
   figure8: "scenarios/negative/directed/raft-commits-old-term.toml",
@@ -16,37 +14,17 @@ const RUNS = {
   failover: "scenarios/raft/failover.toml",
 };
 
-const replay = (name, option) => spawnSync(PROGRAM[0], [...PROGRAM.slice(1), "replay", RUNS[name], "--seed=0", option], { cwd: ROOT, maxBuffer: 1e9 });
-
 /** @type {Browser} */
 let browser;
 before(async () => {
   browser = await Browser.launch();
-  for (const name of Object.keys(RUNS)) {
-    const page = join(browser.folder, `${name}.html`);
-    const { stderr } = replay(name, `--page=${page}`);
-    assert.ok(existsSync(page), String(stderr));
-  }
 });
 after(() => browser.close());
 
-const open = (name, options = {}) => browser.open(pathToFileURL(join(browser.folder, `${name}.html`)).href, { height: 720, ...options });
-const texts = (page, selector) => page.locator(selector).allTextContents();
-
-async function search(page, query) {
-  await page.fill("#search", query);
-  await settle(page);
-  return page.locator("#hits").textContent();
-}
-
-async function isInView(page, selector) {
-  await settle(page);
-  const { y, height } = await page.locator(selector).first().boundingBox();
-  return y >= 0 && y + height <= page.viewportSize().height + 1;
-}
+const open = (name, options) => openRun(browser, name, [RUNS[name]], options);
 
 test("an integer above 2^53 keeps all its digits", async () => {
-  const large = [...String(replay("stale", "--trace=-").stdout).matchAll(/"call":(\d{17,})/g)].map(([, digits]) => digits);
+  const large = [...String(replay(RUNS.stale, "--trace=-").stdout).matchAll(/"call":(\d{17,})/g)].map(([, digits]) => digits);
   const rounded = large.find((digits) => String(Number(digits)) !== digits);
   const page = await open("stale", { hash: "#main=table" });
   assert.match(await search(page, `call ${rounded}`), /^[1-9]\d* found/);
@@ -57,7 +35,7 @@ test("an integer above 2^53 keeps all its digits", async () => {
 
 test("a filter on lanes applies to the table", async () => {
   const page = await open("failover", { hash: "#main=table&side=filters" });
-  await page.click('[data-key="hiddenLanes-n2"]', { modifiers: ["Alt"] });
+  await page.getByLabel("Lanes to show").selectOption("n2");
   await settle(page);
   assert.deepEqual([...new Set(await texts(page, '#table .rows [data-column="lane"]'))], ["n2"]);
 });
@@ -168,6 +146,7 @@ test("search selects the event of a fault, an election and a time", async () => 
   for (const [query, expected] of [[crash, /time\s+3,000\.0+ ms/], ["becomes leader", /role\s+candidate\s+leader/], ["3000ms", /time\s+(2,999|3,000)\./]]) {
     await search(page, query);
     await page.press("#search", "Enter");
+    await page.click("#tab-event");
     await settle(page);
     assert.match(await page.locator("#side-panel").innerText(), expected, query);
   }
