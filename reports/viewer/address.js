@@ -2,7 +2,8 @@
 // What is looked at, as the address after `#`: a link restores it, and going back undoes a selection.
 
 /**
- * What a page shows at first: the violation with what led to it, or else the eventful part of the run.
+ * What a page shows at first: the violation with what led to it, or else the eventful part of the
+ * run.
  * @param {Trace[]} traces @param {number[]} shifts
  * @returns {ViewState}
  */
@@ -37,7 +38,8 @@ function bystanders({ lanes, operations }) {
 }
 
 /**
- * The end of a run, or a little after its last fault, election or operation if most of it only checks the recovery.
+ * The end of a run, or a little after its last fault, election or operation if most of it only
+ * checks the recovery.
  * @param {Trace} trace
  */
 function eventfulEnd(trace) {

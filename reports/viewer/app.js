@@ -177,7 +177,10 @@ class App {
     announce(`${trace.words(event)} on ${trace.laneName(event)} at ${clock(trace.time[event])}`);
   }
 
-  /** Selects an event, and zooms in if the window is much wider than its neighbours need. @param {Ref} ref @param {Partial<ViewState>} more */
+  /**
+   * Selects an event, and zooms in if the window is much wider than its neighbours need.
+   * @param {Ref} ref @param {Partial<ViewState>} more
+   */
   focusOn(ref, more = {}) {
     const [run, event] = ref;
     const [{ times }, time] = [this.shown[run], this.traces[run].time[event]];

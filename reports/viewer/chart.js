@@ -69,7 +69,10 @@ class Chart {
     };
     // A single operation, such as one long test command, would leave two plots empty.
     const hasOperations = data.run.operations.length > 1;
-    /** The share of the height, whether the plot is drawn, and how. @type {[number, boolean, () => void][]} */
+    /**
+     * The share of the height, whether the plot is drawn, and how.
+     * @type {[number, boolean, () => void][]}
+     */
     const plots = [
       [0.44, hasOperations, () => this.drawLatency(selected)],
       [0.3, hasOperations, () => this.drawRates("Throughput: operations per second", data.completions)],
@@ -146,7 +149,8 @@ class Chart {
 
   /**
    * Draws the frame of a plot of durations, and returns where a duration lies in it.
-   * The scale covers all of them, so that it stays the same while panning. Zero is drawn on the axis.
+   * The scale covers all of them, so that it stays the same while panning. Zero is drawn on the
+   * axis.
    * @param {string} title @param {number[]} spans
    */
   drawLogFrame(title, spans) {
@@ -163,7 +167,7 @@ class Chart {
 
   drawDelays() {
     const { range: [from, to], data: { delays: { times, spans } } } = this;
-    const yOf = this.drawLogFrame("Delay of messages between nodes, by time of delivery", spans);
+    const yOf = this.drawLogFrame("Delay of messages, by time of delivery", spans);
     const points = times.flatMap((time, i) => (time >= from && time <= to ? [{ x: Math.round(this.x(time)), y: yOf(spans[i]) }] : []));
     this.drawPoints("delivered", this.thinned(points));
   }

@@ -82,12 +82,22 @@ function stateText({ epochName }, { epoch, status }) {
   return `${epochName === null ? "" : epoch} ${status}`.trim();
 }
 
-/** A frame can end with an event that has no row, such as a further copy. The last row before it then stands for it. @param {Cause} cause @param {number} event */
+/**
+ * A frame can end with an event that has no row, such as a further copy. The last row before it
+ * then stands for it.
+ * @param {Cause} cause @param {number} event
+ */
 function rowOfFrame({ rows }, event) {
   return (rows.findLast((row) => row.event === event || (row.event < event && row.step !== null)) ?? rows[0])?.event ?? event;
 }
 
-/** @param {Palette} palette @param {Cause} cause one with a figure @param {number} width @param {NewSurface} surface @returns {Picture} */
+/**
+ * @param {Palette} palette
+ * @param {Cause} cause one with a figure
+ * @param {number} width
+ * @param {NewSurface} surface
+ * @returns {Picture}
+ */
 function drawFigure(palette, cause, width, surface) {
   const figure = /** @type {Figure} */ (cause.figure);
   const layout = layOutFigure(figure, width);

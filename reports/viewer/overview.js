@@ -130,7 +130,10 @@ class Overview extends Pane {
   }
 }
 
-/** The labels of a leader's bar, the longest first. @param {RunHeader} run @param {{lane: number, epoch: string}} leader */
+/**
+ * The labels of a leader's bar, the longest first.
+ * @param {RunHeader} run @param {{lane: number, epoch: string}} leader
+ */
 function leaderLabels(run, { lane, epoch }) {
   const { name } = run.lanes[lane];
   return epoch === "" ? [`${name} leads`, name] : [`${name} leads, ${fieldName(run, "epoch")} ${epoch}`, `${name} · ${epoch}`, epoch];

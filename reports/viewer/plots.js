@@ -121,7 +121,8 @@ class Plots extends Pane {
 
   get size() {
     const { clientWidth, clientHeight } = this.place;
-    // The summary of a missed bound or an overload has the numbers, so its plots take the room of the table.
+    // The summary of a missed bound or an overload has the numbers, so its plots take the room of
+    // the table.
     const below = this.data?.run.violation?.performance ? one(".controls", this.place).offsetHeight : TABLE_ROOM;
     return [Math.max(240, clientWidth), Math.max(CHART_HEIGHTS[0], Math.min(CHART_HEIGHTS[1], clientWidth < NARROW_CHART ? 540 : clientHeight - below))];
   }
@@ -190,7 +191,11 @@ function describeFault({ what, from, to }) {
   return `${what} at ${clock(from, 1e6)}${to > from ? ` for ${duration(to - from)}` : ""}`;
 }
 
-/** The outcomes and percentiles of the operations in a range. Each percentile links to its operation. @param {App} app @param {RunHeader} run @param {Sample[]} samples @param {number[]} range */
+/**
+ * The outcomes and percentiles of the operations in a range. Each percentile links to its
+ * operation.
+ * @param {App} app @param {RunHeader} run @param {Sample[]} samples @param {number[]} range
+ */
 function latencyTable(app, run, samples, [from, to]) {
   if (run.operations.length === 0) return aside("This run has no client operations, so only its messages are plotted.");
   const groups = samplesByType(samples);
@@ -203,7 +208,10 @@ function latencyTable(app, run, samples, [from, to]) {
   aside(run.operations.length === 1 ? "This run has a single operation, so only its messages are plotted." : "Percentiles cover successful operations. All times are simulated."));
 }
 
-/** The slowest of some operations, each with its longest waits. @param {App} app @param {Sample[]} samples */
+/**
+ * The slowest of some operations, each with its longest waits.
+ * @param {App} app @param {Sample[]} samples
+ */
 function drawSlowest(app, samples) {
   const trace = app.traces[app.active];
   const slowest = afterStartup(trace.run, samples).sort((a, b) => b.latency - a.latency).slice(0, SLOWEST);

@@ -26,7 +26,10 @@ function narration({ cause, faults, timeline = [] }) {
   ];
 }
 
-/** The labels that the timeline and the overview draw, apart from those of faults and packets. @param {States} states */
+/**
+ * The labels that the timeline and the overview draw, apart from those of faults and packets.
+ * @param {States} states
+ */
 function drawnLabels(states) {
   const { trace } = states;
   const { violation, down } = trace.run;
@@ -40,7 +43,8 @@ function drawnLabels(states) {
 }
 
 /**
- * The events that contain the query in a cell of the Table tab, a change of state, an operation or a log line. Of these, only the listed ones count.
+ * The events that contain the query in a cell of the Table tab, a change of state, an operation or
+ * a log line. Of these, only the listed ones count.
  * A narrated event counts in any case, because no filter hides its text.
  * @param {States} states @param {number[]} listed @param {string} query
  */
@@ -122,13 +126,19 @@ class Matches extends Pane {
     return view.main === "cause" ? new Set(traces[run].run.cause?.rows.map(({ event }) => event)) : null;
   }
 
-  /** The matching events in the order in which they are visited: those with a row come first. @param {number} run */
+  /**
+   * The matching events in the order in which they are visited: those with a row come first.
+   * @param {number} run
+   */
   ordered(run) {
     const [hits, rows] = [this.app.hits[run], this.rows(run)];
     return rows ? [...hits.filter((event) => rows.has(event)), ...hits.filter((event) => !rows.has(event))] : hits;
   }
 
-  /** The match that follows the selection or the cursor, or precedes it. @param {number} run @param {number} step */
+  /**
+   * The match that follows the selection or the cursor, or precedes it.
+   * @param {number} run @param {number} step
+   */
   next(run, step) {
     const { app } = this;
     const [hits, selected] = [this.ordered(run), app.view.selected?.[0] === run ? app.view.selected[1] : -1];
@@ -137,7 +147,11 @@ class Matches extends Pane {
     return hits[(index + hits.length) % hits.length];
   }
 
-  /** Selects the next matching event where it can be seen. If none matches, it scrolls to the next matching text. @param {number} step */
+  /**
+   * Selects the next matching event where it can be seen. If none matches, it scrolls to the next
+   * matching text.
+   * @param {number} step
+   */
   hit(step) {
     const { app, ranges } = this;
     const run = [app.active, ...app.runs].find((other) => app.hits[other].length > 0);

@@ -14,7 +14,11 @@ function samplesOf({ run }) {
   }));
 }
 
-/** Omits the operations of the start-up, as the figures of a run do. It ends with the first success, or an earlier fault. @param {RunHeader} run @param {Sample[]} samples */
+/**
+ * Omits the operations of the start-up, as the figures of a run do. It ends with the first success,
+ * or an earlier fault.
+ * @param {RunHeader} run @param {Sample[]} samples
+ */
 function afterStartup({ operations, faults }, samples) {
   const fault = faults.find(({ from }) => from > 0)?.from ?? Infinity;
   const success = operations.reduce((first, { outcome, end }) => (outcome === "ok" ? Math.min(first, end) : first), Infinity);
@@ -75,7 +79,10 @@ function messageTimes(trace) {
   return { delivered, lost: lost.sort((a, b) => a - b) };
 }
 
-/** The delays of the messages between nodes, as far as their causes are their senders. @param {Trace} trace @returns {Delays} */
+/**
+ * The delays of messages, as far as their causes are their senders.
+ * @param {Trace} trace @returns {Delays}
+ */
 function messageDelays(trace) {
   const { time, cause, flags } = trace;
   const events = [...time.keys()].filter((event) => trace.kindOf(event) === "message" && trace.hasLine(event) && !(flags[event] & HELD));

@@ -14,7 +14,10 @@ class Side extends Pane {
   panel = one("#side-panel");
   /** The tab that the panel shows. @type {SideTab} */
   drawn = "story";
-  /** What each tab looked like when it was last shown. Elements are named by their `data-key`. @type {Map<SideTab, {top: number, open: Set<unknown>, focused: unknown}>} */
+  /**
+   * What each tab looked like when it was last shown. Elements are named by their `data-key`.
+   * @type {Map<SideTab, {top: number, open: Set<unknown>, focused: unknown}>}
+   */
   memory = new Map();
 
   update() {
@@ -64,7 +67,10 @@ function drawStory(app) {
   ];
 }
 
-/** The measurements of a missed bound or an overload, or else the causal slice, if there is one. @param {App} app @param {Violation} violation */
+/**
+ * The measurements of a missed bound or an overload, or else the causal slice, if there is one.
+ * @param {App} app @param {Violation} violation
+ */
 function drawFailure(app, violation) {
   const trace = app.traces[app.active];
   const { cause } = trace.run;
@@ -178,7 +184,13 @@ function chipGroup(app, title, key, names) {
     ...names.map(([name, count]) => chip(name, count, !hidden.includes(name), () => app.change({ [key]: toggled(hidden, name) }), key)));
 }
 
-/** @param {string} name @param {number | null} count @param {boolean} on @param {() => void} toggle @param {string} group */
+/**
+ * @param {string} name
+ * @param {number | null} count
+ * @param {boolean} on
+ * @param {() => void} toggle
+ * @param {string} group
+ */
 function chip(name, count, on, toggle, group = "routine") {
   return h("button", { type: "button", class: "chip", "aria-pressed": String(on), "data-key": `${group}-${name}`, onclick: toggle },
     h("span", { "aria-hidden": "true", class: "tick" }, on ? "✓" : ""), group === "hiddenKinds" ? kindName(name) : name, count === null ? null : h("span", { class: "number" }, grouped(count)));

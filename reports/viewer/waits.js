@@ -23,7 +23,10 @@ class Waits {
     return events[lowerBound(events, event) - 1] ?? -1;
   }
 
-  /** Names what an event has waited for since its cause. @param {number} event @param {number} cause */
+  /**
+   * Names what an event has waited for since its cause.
+   * @param {number} event @param {number} cause
+   */
   resource(event, cause) {
     const { trace } = this;
     const [kind, node] = [trace.kindOf(event), trace.laneName(event)];
@@ -36,7 +39,8 @@ class Waits {
   }
 
   /**
-   * The critical path to an event, back to a time. The rest of a broken chain goes to its last lane.
+   * The critical path to an event, back to a time. The rest of a broken chain goes to its last
+   * lane.
    * @param {number} event @param {number} since @returns {Generator<Wait>}
    */
   *path(event, since) {
@@ -53,7 +57,10 @@ class Waits {
     }
   }
 
-  /** Divides the latency of an operation among its waits, the longest first. @param {Operation} operation @returns {Wait[]} */
+  /**
+   * Divides the latency of an operation among its waits, the longest first.
+   * @param {Operation} operation @returns {Wait[]}
+   */
   of({ from, to, start, end, outcome, received }) {
     const { trace } = this;
     if (!received) return outcome === "ok" && to !== null ? totals(this.path(to, start)) : [["no node took the request", end - start]];
@@ -67,7 +74,10 @@ class Waits {
   }
 }
 
-/** Adds up the waits for each resource, and puts the longest first. @param {Iterable<Wait>} waits @returns {Wait[]} */
+/**
+ * Adds up the waits for each resource, and puts the longest first.
+ * @param {Iterable<Wait>} waits @returns {Wait[]}
+ */
 function totals(waits) {
   /** @type {Map<string, number>} */
   const sums = new Map();

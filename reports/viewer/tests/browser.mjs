@@ -12,8 +12,9 @@ const SHOTS = fileURLToPath(new URL("../shots/", import.meta.url));
 const ARGUMENTS = ["--no-sandbox", "--disable-gpu", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run", "--disable-quic"];
 
 /**
- * Playwright expects more of WebDriver BiDi than Firefox has, and no option changes that. This drops
- * the command that sets the colour scheme, and gives each download the id that Firefox 153 omits.
+ * Playwright expects more of WebDriver BiDi than Firefox has, and no option changes that. This
+ * drops the command that sets the colour scheme, and gives each download the id that Firefox 153
+ * omits.
  */
 async function launchFirefox(executablePath) {
   const browser = await firefox.launch({ executablePath, channel: "moz-firefox" });

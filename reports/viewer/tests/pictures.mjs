@@ -10,7 +10,10 @@ export const PROGRAM = process.env.SHAKETABLE_TESTED ? [process.env.SHAKETABLE_T
 
 export const replay = (...words) => spawnSync(PROGRAM[0], [...PROGRAM.slice(1), "replay", "--seed=0", ...words], { cwd: ROOT, maxBuffer: 1e9 });
 
-/** Opens the page of a run, which the program writes when it is first needed. `words` are the arguments of `replay`. */
+/**
+ * Opens the page of a run, which the program writes when it is first needed. `words` are the
+ * arguments of `replay`.
+ */
 export function openRun(browser, name, words, options = {}) {
   const page = join(browser.folder, `${name}.html`);
   const errors = existsSync(page) ? "" : replay(...words, `--page=${page}`).stderr;
