@@ -71,7 +71,7 @@ test("the keyboard zooms, filters and selects without moving the timeline", asyn
   assert.equal(String(await address(page)), "main=plots");
   await page.locator('[data-key="hiddenOperations-put"]').press("Space");
   assert.deepEqual(await table(page), [GETS]);
-  await page.getByRole("button", { name: "95.0 ms" }).press("Enter");
+  await page.getByRole("button", { name: "95.0 ms", exact: true }).press("Enter");
   await press(page, "n");
   assert.equal(await page.textContent("#live"), "get k → ok after 96.0 ms");
   await page.locator('[data-key="hiddenOperations-get"]').press("Space");
