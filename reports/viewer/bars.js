@@ -46,10 +46,10 @@ class Header extends Pane {
     const { run, isProgram } = app.traces[app.active];
     const title = run.violation?.property ?? app.header.title;
     const verdict = one("#verdict");
-    verdict.textContent = VERDICTS[run.verdict];
+    verdict.textContent = run.violation?.performance?.missesBound ? "✗ Missed bound" : VERDICTS[run.verdict];
     verdict.dataset.verdict = run.verdict;
     one("#property").textContent = title;
-    document.title = `${VERDICTS[run.verdict]}: ${title} — Shaketable`;
+    document.title = `${verdict.textContent}: ${title} — Shaketable`;
     const facts = { ...(app.traces.length > 1 ? { run: run.name } : {}), protocol: run.protocol, ...(isProgram ? {} : { bug: run.bug ?? "none" }), seed: run.seed, scenario: run.scenario };
     one("#facts").replaceChildren(...Object.entries(facts).map(([name, value]) => fact(name, value)));
     one("#line").textContent = run.reproduce;
@@ -70,7 +70,7 @@ class Toolbar extends Pane {
 
   start() {
     const { app, box } = this;
-    one("#to-violation").hidden = !app.traces.some((trace) => trace.run.violation);
+    one("#to-violation").hidden = !app.traces.some(({ run: { violation } }) => violation && !violation.performance?.missesBound);
     one("#tab-cause").hidden = !app.traces.some((trace) => trace.run.cause);
     one("#to-divergence").hidden = !app.header.diverges;
     one("#connection-filter").onclick = () => app.change({ connection: "" });

@@ -8,6 +8,8 @@ const NARROW_CHART = 620;
 const LEGEND_HEIGHT = 16;
 /** The minimum width of an interval of a rate, in pixels. */
 const RATE_WIDTH = 14;
+/** From this delay on, a message is marked: a flooded link may deliver only a few. */
+const LONG_DELAY = 1e9;
 
 /** Shapes and dashes distinguish the series without colour. @type {Record<string, {ink: string, shape: Shape, dash: number[]}>} */
 const SERIES = {
@@ -17,6 +19,7 @@ const SERIES = {
   invoked: { ink: "muted", shape: "up", dash: [] },
   pending: { ink: "muted", shape: "up", dash: [] },
   delivered: { ink: "client", shape: "square", dash: [] },
+  "1 s or more": { ink: "danger", shape: "diamond", dash: [] },
   lost: { ink: "danger", shape: "cross", dash: [6, 3] },
 };
 
@@ -125,7 +128,9 @@ class Chart {
       pen.segments([x, top, x, bottom + 4], { stroke: ink.line, alpha: 0.6 });
       pen.text(Math.min(x, pen.width - pen.measure(label, 11) / 2 - 2), bottom + 12, label, { fill: ink.muted, align: "center" });
     }
-    const violated = this.data.run.violation?.t ?? -1;
+    // A bound is missed by the whole run, and not at one time.
+    const { violation } = this.data.run;
+    const violated = violation && !violation.performance?.missesBound ? violation.t : -1;
     if (violated < from || violated > to) return;
     const x = this.x(violated);
     pen.segments([x, top, x, bottom], { stroke: ink.danger, width: 1.5 });
@@ -149,8 +154,7 @@ class Chart {
 
   /**
    * Draws the frame of a plot of durations, and returns where a duration lies in it.
-   * The scale covers all of them, so that it stays the same while panning. Zero is drawn on the
-   * axis.
+   * The scale covers all of them, so panning does not change it. Zero is drawn on the axis.
    * @param {string} title @param {number[]} spans
    */
   drawLogFrame(title, spans) {
@@ -168,8 +172,12 @@ class Chart {
   drawDelays() {
     const { range: [from, to], data: { delays: { times, spans } } } = this;
     const yOf = this.drawLogFrame("Delay of messages, by time of delivery", spans);
-    const points = times.flatMap((time, i) => (time >= from && time <= to ? [{ x: Math.round(this.x(time)), y: yOf(spans[i]) }] : []));
-    this.drawPoints("delivered", this.thinned(points));
+    const points = times.flatMap((time, i) => (time >= from && time <= to ? [{ x: Math.round(this.x(time)), y: yOf(spans[i]), isLong: spans[i] >= LONG_DELAY }] : []));
+    this.drawPoints("delivered", this.thinned(points.filter(({ isLong }) => !isLong)));
+    const long = points.filter(({ isLong }) => isLong);
+    if (long.length === 0) return;
+    this.drawPoints("1 s or more", this.thinned(long));
+    this.drawLegend(["1 s or more"], (name, x, y) => this.drawPoints(name, [x, y]));
   }
 
   /** One mark is enough for each square of two pixels. @param {{x: number, y: number}[]} points */

@@ -10,7 +10,7 @@ const HATCH_GAP = 7;
 // Search finds these labels, too.
 const STOP_LABELS = { pause: "paused", crash: "crashed" };
 const CONFLICT_LABEL = "conflicts with the violation";
-const violationLabel = (/** @type {Violation} */ { property }) => `${property} violated`;
+const violationLabel = (/** @type {Violation} */ { property, performance }) => (performance?.missesBound ? "bound missed" : `${property} violated`);
 const operationLabel = (/** @type {Operation} */ { asked, answer, outcome }) => `${asked} → ${answer ?? outcome}`;
 
 /** Points, by what they are drawn with. @template K @extends {Map<K, number[]>} */

@@ -16,8 +16,11 @@ interface Violation {
   property: string; message: string; event: number | null; t: number; lane: number | null; story: string[];
   /** Events before it that it does not go together with. */
   against: number[];
-  /** Of a missed bound or an overload: whether the plots explain it, and its limit on latency. */
-  performance?: { isPlotted: boolean; latencyLimit: number | null } | null;
+  /**
+   * Of a missed bound or an overload: which it is, whether the plots explain it, its limit on
+   * latency, and the line of `story` that names a saturated link or processor, or else 0.
+   */
+  performance?: { missesBound: boolean; isPlotted: boolean; latencyLimit: number | null; queueLine: number } | null;
 }
 // Where the data says null for "to the end of the run", reading it fills in the end.
 /** `links` lists the sender and the receiver of each cut link. */

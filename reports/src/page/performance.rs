@@ -33,11 +33,21 @@ pub(super) fn performance(violation: &Violation) -> Option<Value> {
         _ if misses_bound(violation) || is_overload(violation) => (true, None),
         _ => return None,
     };
-    Some(json!({ "isPlotted": is_plotted, "latencyLimit": limit }))
+    Some(json!({
+        "missesBound": misses_bound(violation),
+        "isPlotted": is_plotted,
+        "latencyLimit": limit,
+        "queueLine": queue_line(violation).unwrap_or(0),
+    }))
 }
 
 /// A collapse that stops all service violates another property of liveness first.
-fn is_overload(Violation { signature, story, .. }: &Violation) -> bool {
-    signature == "liveness/collapse"
-        || signature.starts_with("liveness/") && story.iter().any(|line| line.contains(" is saturated; "))
+fn is_overload(violation: &Violation) -> bool {
+    let signature = &violation.signature;
+    signature == "liveness/collapse" || signature.starts_with("liveness/") && queue_line(violation).is_some()
+}
+
+/// Finds the line that names a saturated link or processor, among those after the first.
+fn queue_line(violation: &Violation) -> Option<usize> {
+    violation.story.iter().skip(1).position(|line| line.contains(" is saturated; "))
 }

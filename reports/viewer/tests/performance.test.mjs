@@ -63,7 +63,10 @@ for (const [name, expect, rest, limit, wait] of [
     assert.ok(await isInView(page, "#side .slowest"));
     assert.match((await texts(page, "#side .slowest p"))[0], wait);
     assert.deepEqual([...await barriers(page), ...await page.evaluate(layoutDefects), ...page.complaints], []);
-    assert.equal(/>bound: ([^<]*)</.exec(await saved(page, '[data-act="s"]'))?.[1], limit);
+    const picture = await saved(page, '[data-act="s"]');
+    assert.equal(/>bound: ([^<]*)</.exec(picture)?.[1], limit);
+    assert.equal(await page.textContent("#verdict"), "✗ Missed bound");
+    assert.ok(!picture.includes(">violation<") && await page.locator("#to-violation").isHidden());
     await page.locator("#side .slowest .link").first().click();
     await settle(page);
     assert.match(await page.locator("#side h2").first().textContent(), /^invoke /);
@@ -79,9 +82,9 @@ test("a collapse opens on the offered and the useful work, and names its queue",
   const page = await openRun(browser, "collapse", ["scenarios/negative/directed/paxos-ignores-backlog.toml"]);
   await browser.shot(page, "performance-collapse");
   assert.equal(await tab(page), "Plots");
-  assert.ok(await isInView(page, '#side li:has-text("is saturated")'));
+  assert.match((await texts(page, "#side .findings li"))[0], /is saturated/);
   const picture = await saved(page, '[data-act="s"]');
-  for (const words of [">invoked<", ">ok<", "Delay of messages"]) assert.ok(picture.includes(words), words);
+  for (const words of [">invoked<", ">ok<", "Delay of messages", ">1 s or more<"]) assert.ok(picture.includes(words), words);
   await page.locator("#plots canvas").focus();
   await press(page, "c");
   assert.ok(await page.locator(".decisive-list").isVisible());
