@@ -201,7 +201,11 @@ fn a_fault_at_time_zero_counts_no_node_as_down() {
                 0,
                 "slow-disk n1, n2",
             ),
-            (&(run("pause={node=all,max-down=any,for=900ms") + " --set=expect.max-outage=500ms"), 1, "liveness/outage"),
+            (
+                &(run("pause={node=all,max-down=any,for=900ms") + " --set=expect.max-outage=500ms"),
+                1,
+                "MISSED  total outage",
+            ),
         ],
     );
 }
@@ -313,7 +317,7 @@ fn the_start_up_neither_adds_to_the_latency_nor_hides_it() {
     assert_eq!(summary["latency"], summary["waits"]);
     // Each client has one request, and a round trip takes 40 ms.
     let bounded = format!("run {calm} --set=clients={{count=4,pause=1200ms}} --set=expect.max-latency.p50=39ms");
-    expect(&directory, &[(&bounded, 1, "liveness/latency")]);
+    expect(&directory, &[(&bounded, 1, "`max-latency` in [expect] allows 39ms")]);
 }
 
 #[test]

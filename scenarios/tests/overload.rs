@@ -142,3 +142,11 @@ fn a_burst_that_overfills_the_window_of_a_leader_ends() {
         assert_eq!(code, 0, "{report}");
     }
 }
+
+#[test]
+fn the_comparisons_of_a_ring_with_many_keys_leave_its_links_to_the_clients() {
+    let scenario = "protocol = 'ring'\nnodes = 3\nduration = '10s'\nseeds = '0..1'\nnetwork.bandwidth = '200kB/s'\n\
+                    clients = { keys = 1000, preload = true }";
+    let rate = figure(scenario, "ops/s") / 1_000.0;
+    assert!(rate > 70.0, "{rate}");
+}

@@ -104,7 +104,7 @@ fn where_two_runs_part_is_told() {
     let page = std::fs::read_to_string(page).expect("a page");
     assert!(page.contains("<title>linearizability/read: raft/local-reads, seed 1 · Shaketable</title>"));
     let same = shaketable(&["diff", STALE, STALE, "--seed", "1"]);
-    assert!(same.code == Some(0) && same.stdout.contains("The runs are identical: "), "{}", same.stdout);
+    assert!(same.code == Some(0) && same.stdout.contains("SAME  the runs are identical: "), "{}", same.stdout);
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn a_failing_run_is_compared_with_the_nearest_that_passes() {
     let line = text.lines().find(|line| line.starts_with("   B is the same run up to ")).expect("how it follows");
     assert!(line.ends_with("s, then with different randomness"), "{line}");
     assert!(text.contains(": violates linearizability/read ") && text.contains(": pass "), "{text}");
-    let common = text.lines().find_map(|line| line.strip_suffix(" events are identical.")).expect("how far");
+    let common = text.lines().find_map(|line| line.strip_prefix("DIFFER  after ")?.split(' ').next()).expect("how far");
     assert!(common.replace(',', "").parse::<usize>().expect("a number") > 500, "{text}");
     assert!(std::fs::read_to_string(page).expect("a page").contains("<script"));
     // A script has no randomness, so the runs can only differ in their faults.

@@ -35,12 +35,12 @@ fn a_pass_shows_its_leaders_and_a_sweep_its_worst_outage() {
 #[test]
 fn a_bound_fails_exactly_if_the_summary_exceeds_it() {
     let summary = summary(&failover("bounds", ""), 0);
-    for (key, figure, signature) in [
-        ("max-outage", &summary["longest-outage"]["duration"], "liveness/outage"),
-        ("max-latency.max", &summary["waits"]["max"], "liveness/latency"),
-        ("max-latency.p90", &summary["waits"]["p90"], "liveness/latency"),
+    for (key, figure, missed) in [
+        ("max-outage", &summary["longest-outage"]["duration"], "MISSED  total outage"),
+        ("max-latency.max", &summary["waits"]["max"], "MISSED  the max wait"),
+        ("max-latency.p90", &summary["waits"]["p90"], "MISSED  the p90 wait"),
     ] {
-        for (code, text) in [(0, "the bounds were met"), (1, signature)] {
+        for (code, text) in [(0, "the bounds were met"), (1, missed)] {
             let directory = failover("bounds", &format!("{key} = '{}ns'", figure.as_i64().unwrap() - i64::from(code)));
             expect(&directory, &[("run s.toml --seed=0", code, text)]);
         }

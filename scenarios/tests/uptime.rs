@@ -380,3 +380,15 @@ fn a_preload_backs_off_even_if_the_clients_give_up_at_a_rejection() {
                     clients = { preload = true, on-rejection = 'give-up', rate = 5, keys = 50 }";
     assert_eq!(figure("preload", scenario, "failed-ops"), 0.0);
 }
+
+#[test]
+fn a_stall_that_outlasts_its_fault_is_downtime_for_any_clients() {
+    for count in [1, 4, 100] {
+        let scenario = format!(
+            "protocol = 'raft'\nnodes = 3\nduration = '6s'\nseeds = '0..1'\nclients.count = {count}\n\
+             fault = [{{ slow-processor = {{ node = 'all', event = '1min', at = '2s', for = '2s' }} }}]"
+        );
+        let downtime = figure("outlasting-stall", &scenario, "downtime") / 1e9;
+        assert!((3.9..4.6).contains(&downtime), "{count}: {downtime}");
+    }
+}

@@ -15,6 +15,11 @@ use super::Store;
 use super::envelope::Envelope;
 use super::types::{Ballot, Msg, Tag, Timer};
 
+/// Up to this many tags answer every difference. While writes keep the hashes different, a longer
+/// list is sent less often: each comparison pays for some further tags.
+const FREE_TAGS: usize = 64;
+const TAGS_PER_COMPARISON: usize = 8;
+
 impl<S: Spec> Store<S> {
     /// Sets the timer for the next comparison.
     pub(super) fn await_comparison<N: Envelope<S>>(&self, ctx: &mut Ctx<'_, N>) {
@@ -37,7 +42,8 @@ impl<S: Spec> Store<S> {
 
     pub(super) fn on_compare<N: Envelope<S>>(&mut self, from: NodeId, digest: u64, ctx: &mut Ctx<'_, N>) {
         let shared = self.shared(ctx.me(), from);
-        if shared.digest() != digest {
+        if shared.must_send_tags(digest) && ctx.backlog(from) == 0 {
+            shared.credit = 0;
             let newest = shared.newest.clone();
             ctx.after_sync(|ctx| ctx.send(from, N::message(Msg::Differs { newest }, self.stamp())));
         }
@@ -127,6 +133,10 @@ struct SharedKeys {
     /// One for each of them.
     fingerprints: Vec<u64>,
     digest: Option<u64>,
+    /// The own digest and that of the peer, at its last two comparisons.
+    compared: [(u64, u64); 2],
+    /// The tags that its comparisons have paid for since they were last sent.
+    credit: usize,
     /// Later versions with their fingerprints, in order.
     changed: Vec<((Key, Tag, Ballot), u64)>,
 }
@@ -153,6 +163,15 @@ impl SharedKeys {
             self.fingerprints.copy_within(index..end, index + earlier + 1);
             (self.newest[index + earlier], self.fingerprints[index + earlier], end) = (version, fingerprint, index);
         }
+    }
+
+    /// Takes the peer's digest. A difference needs the tags at once only if these keys are at rest.
+    fn must_send_tags(&mut self, theirs: u64) -> bool {
+        let own = self.digest();
+        let is_at_rest = self.compared == [(own, theirs); 2];
+        self.compared = [self.compared[1], (own, theirs)];
+        self.credit += TAGS_PER_COMPARISON;
+        own != theirs && (is_at_rest || FREE_TAGS + self.credit >= self.newest.len())
     }
 
     fn digest(&mut self) -> u64 {

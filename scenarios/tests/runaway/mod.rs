@@ -187,7 +187,7 @@ fn a_storm_is_a_violation_that_shrinks() {
     assert_has(&found.to_string(), &["liveness/message-storm", "messages multiply", "`Gossip`"]);
     // The exit code says that the budget has ended the search.
     let shrunk = stdout(&folder, "shrink scenarios/bad.toml --seed 1 --runs 5", 75);
-    assert_has(&shrunk, &["shrunk: ", "liveness/message-storm"]);
+    assert_has(&shrunk, &["SHRUNK", "liveness/message-storm"]);
 }
 
 fn a_storm_names_its_message() {

@@ -25,7 +25,7 @@ fn a_hunt_says_that_it_has_not_tested_a_bound() {
 fn ci_ends_with_the_failure_and_counts_it_once() {
     let directory = project("ci", BOUNDED);
     let report = text(&directory, "ci s.toml --junit junit.xml", 1);
-    assert!(report.contains("check liveness/outage") && !report.contains("messages-sent"), "{report}");
+    assert!(report.contains("`max-outage` in [expect] allows") && !report.contains("messages-sent"), "{report}");
     assert_has(&report, &["missed a bound in 2 of 2"]);
     let junit = fs::read_to_string(directory.join("junit.xml")).expect("it was written");
     assert_eq!(junit.matches("<failure").count(), 1, "{junit}");

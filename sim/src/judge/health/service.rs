@@ -93,7 +93,7 @@ impl<'c> Parts<'c> {
         }
         let can_vote = |node| {
             let state = cluster.node(node);
-            state.is_running() && state.observation.role != Role::Faulty && !parts.stalled_nodes.contains(&node)
+            running.contains(&node) && state.observation.role != Role::Faulty && !parts.stalled_nodes.contains(&node)
         };
         parts.can_vote = cluster.nodes().map(can_vote).collect();
         parts

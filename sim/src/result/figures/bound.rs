@@ -88,7 +88,9 @@ impl Bound {
             }
         };
         if missed.is_lower_bound && self.is_upper && missed.value <= self.limit {
-            story.push("the figure includes a wait that never ended, or a request that was dropped".to_owned());
+            story.push(
+                "the figure includes a wait that never ended in a success, so it meets no upper limit".to_owned(),
+            );
         }
         let PropertyId { check, name } = self.property();
         Violation { class: PropertyClass::Bound, ..Violation::new(check, name, at, story) }

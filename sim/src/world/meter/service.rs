@@ -9,6 +9,7 @@ use crate::plan::Plan;
 use crate::plan::workload::NextRequest;
 use crate::result::availability::{Settings, Waits};
 use crate::world::Core;
+use crate::world::machine::BUSY;
 use crate::world::nodes::Nodes;
 use crate::world::operations::Operations;
 
@@ -49,7 +50,7 @@ impl Core<'_> {
         self.measure_response(node);
     }
 
-    /// Must follow each start, stop and pause of a node, and each change of the active faults.
+    /// Must follow each start, stop, pause and stall of a node, and each change of the active faults.
     pub(in crate::world) fn measure_availability(&mut self) {
         if self.nodes.is_some() {
             self.with_nodes(|nodes, core| core.measure_availability_of(nodes));
@@ -64,9 +65,14 @@ impl Core<'_> {
         if self.waits.is_closed() {
             return;
         }
-        let is_running = |node: &NodeId| self.machines[node.index()].up && !self.machines[node.index()].is_paused();
-        let running = Vec::from_iter(NodeId::all(self.plan.nodes).filter(is_running));
         let cluster = self.cluster_of(nodes);
+        let is_running = |node: &NodeId| {
+            let machine = &self.machines[node.index()];
+            // A handler that a fault has slowed down can outlast that fault.
+            let is_stalled = machine.paused.contains(&BUSY) && machine.last_busy > cluster.protocol_timeout();
+            machine.up && !machine.is_paused() && !is_stalled
+        };
+        let running = Vec::from_iter(NodeId::all(self.plan.nodes).filter(is_running));
         let ((unavailable, is_certain), slowdown) = (unavailable_keys(&cluster, &running), slowdown(&cluster));
         self.waits.downtime.set_slowdown(slowdown);
         self.waits.downtime.update(&running, unavailable, is_certain, self.now);
