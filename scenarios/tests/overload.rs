@@ -73,9 +73,16 @@ fn a_burst_multiplies_the_rate_while_it_lasts() {
 
 #[test]
 fn the_explanation_of_a_collapse_names_its_loop() {
-    let output = shaketable(&["replay", "scenarios/negative/raft-ignores-backlog.toml", "--seed=0", "--full"]).stdout;
+    let output = shaketable(&["replay", "scenarios/negative/raft-ignores-backlog.toml", "--seed=0"]).stdout;
     let text = Vec::from_iter(output.split_whitespace()).join(" ");
-    for part in ["link of", "is saturated", "`AppendEntries` fills", "until the `isolate` at 2s", "raft/leader.rs:"] {
+    for part in [
+        "link of",
+        "is saturated",
+        "`AppendEntries` fills",
+        "until the `isolate` at 2s",
+        "most of the `AppendEntries` traffic",
+        "raft/leader.rs:",
+    ] {
         assert!(text.contains(part), "{part} is missing in:\n{output}");
     }
 }

@@ -5,7 +5,8 @@ use shaketable_sim::base::sort::CompactSort;
 use super::contents::{body, cut};
 use super::decisive::{Chosen, Reason, quorum};
 use super::dispute::ChangeKind;
-use super::{Failure, Mark, Row, Weight, code, faults, lanes, narration, rounded, rows, senders};
+use super::stall::Stall;
+use super::{Failure, Mark, Row, Weight, code, faults, lanes, narration, rounded, rows, senders, stall};
 use crate::recording::{Band, Fate, LaneKind, Operation, Part, Place};
 use crate::text::event_text::COMMANDS;
 
@@ -187,7 +188,8 @@ fn describe_handler(failure: &Failure<'_>, reasons: &[Reason], row: &Row, step: 
     if is_stored && !reasons.contains(&Reason::EarlyAcknowledgement) {
         sources.compact_sort_by_key(|(_, effect)| !effect.starts_with("write"));
     }
-    step.source = sources.first().map(|(line, _)| (*line).to_owned());
+    let main = stall::flooding_lines(failure, row.event).next().or(sources.first().map(|(line, _)| *line));
+    step.source = main.map(str::to_owned);
 }
 
 /// Describes a step without effects.
@@ -282,6 +284,16 @@ pub(super) fn lead(failure: &Failure<'_>, rows: &[Row]) -> Option<Lead> {
         let node = failure.name(failure.lane(early.event));
         let text = format!("{node} sends {} before it has synced its write", early.response);
         return steps().find(|(row, ..)| row.event == early.event).map(|step| lead(step, true, text));
+    }
+    if let Some((place, kind)) =
+        failure.stall.as_ref().and_then(Stall::flooding_step).zip(failure.violation.flood.as_ref())
+    {
+        let step @ (.., brief) = steps().find(|(row, ..)| row.event == place)?;
+        return Some(lead(
+            step,
+            true,
+            format!("such steps send most of the `{kind}` traffic; {} handles {}", brief.node, brief.trigger),
+        ));
     }
     if let Some(step) = steps().rfind(|(row, ..)| row.weight == Weight::Stale) {
         return Some(lead(step, true, lanes::deposition(failure, failure.lane(step.0.event), step.0.event)?));

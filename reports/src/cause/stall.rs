@@ -9,7 +9,7 @@ use shaketable_sim::facts::view::Subject;
 use super::column::Column;
 use super::decisive::{Chosen, Reason, add, elects, reads};
 use super::narration::listed;
-use super::{Failure, dependence, faults, lanes};
+use super::{Failure, dependence, effects, faults, lanes};
 use crate::recording::data::Edit;
 use crate::recording::{Event, Fate, LaneAt, LaneKind, Name, Place, Stop};
 
@@ -43,6 +43,8 @@ struct Shape {
     new_role: Option<Name>,
     /// Whether the node has requested any effect.
     acts: bool,
+    /// Whether it has sent the message that overloads the cluster.
+    floods: bool,
 }
 
 /// The events of one shape.
@@ -50,12 +52,14 @@ struct Recurring {
     last: Place,
     count: usize,
     nodes: Vec<LaneAt>,
+    /// The size of the overloading messages that they have sent.
+    flooded: usize,
 }
 
 impl Stall {
     pub(super) fn find(failure: &Failure<'_>) -> Option<Stall> {
         let (recording, signature) = (failure.recording, &failure.violation.signature);
-        if !signature.starts_with("liveness/") || failure.data.edits.is_empty() {
+        if !signature.starts_with("liveness/") || (failure.data.edits.is_empty() && failure.violation.flood.is_none()) {
             return None;
         }
         let node = match &failure.violation.subject {
@@ -144,7 +148,9 @@ impl Stall {
         let mut shapes: BTreeMap<Shape, Recurring> = BTreeMap::new();
         for place in events().filter(|it| is_sender[it.0 as usize] || self.concerns(failure.recording.event(*it))) {
             let (Some(shape), lane) = (shape(failure, place), failure.lane(place)) else { continue };
-            let recurring = shapes.entry(shape).or_insert(Recurring { last: place, count: 0, nodes: Vec::new() });
+            let recurring =
+                shapes.entry(shape).or_insert(Recurring { last: place, count: 0, nodes: Vec::new(), flooded: 0 });
+            recurring.flooded += if shape.floods { flooded(failure, place) } else { 0 };
             (recurring.last, recurring.count) = (place, recurring.count + 1);
             if let Err(index) = recurring.nodes.binary_search(&lane) {
                 recurring.nodes.insert(index, lane);
@@ -154,6 +160,11 @@ impl Stall {
         all.compact_sort_by_key(|it| (it.count == 1, Reverse(it.last)));
         all.truncate(all.partition_point(|it| it.count > 1).max(MIN_KINDS));
         all
+    }
+
+    /// Returns the last step of the kind that has sent most of the overload.
+    pub(super) fn flooding_step(&self) -> Option<Place> {
+        self.cycle.iter().filter(|it| it.flooded > 0).max_by_key(|it| it.flooded).map(|it| it.last)
     }
 
     /// Says how often and where a kind of event has happened, unless that was only once.
@@ -186,7 +197,23 @@ fn shape(failure: &Failure<'_>, place: Place) -> Option<Shape> {
         label: event.label.filter(|_| kind != "request"),
         new_role: role.map(|change| change.value),
         acts: recording.code.sources(place).next().is_some() || event.detail.contains("\"effects\":"),
+        floods: flooding_lines(failure, place).next().is_some(),
     })
+}
+
+/// Returns the length of the overloading messages that an event has sent, as the trace has them.
+/// Without its details, each counts as one.
+fn flooded(failure: &Failure<'_>, place: Place) -> usize {
+    let (line, flood) = (failure.line(place), failure.violation.flood.as_deref());
+    let sends = effects(&line).iter().filter(|effect| effect["msg"].as_str() == flood);
+    sends.map(|send| send["body"].to_string().len()).sum::<usize>().max(flooding_lines(failure, place).count())
+}
+
+/// Returns the `file:line` of each overloading message that an event has sent.
+pub(super) fn flooding_lines<'a>(failure: &Failure<'a>, place: Place) -> impl Iterator<Item = &'a str> {
+    let flood = failure.violation.flood.as_deref();
+    let sends = failure.recording.code.sources(place);
+    sends.filter(move |(effect, _)| flood.is_some() && effect.strip_prefix("send ") == flood).map(|(_, line)| line)
 }
 
 fn last_commit(failure: &Failure<'_>, node: LaneAt) -> Option<Place> {

@@ -44,7 +44,7 @@ pub(super) fn performance(violation: &Violation) -> Option<Value> {
 /// A collapse that stops all service violates another property of liveness first.
 fn is_overload(violation: &Violation) -> bool {
     let signature = &violation.signature;
-    signature == "liveness/collapse" || signature.starts_with("liveness/") && queue_line(violation).is_some()
+    signature == "liveness/collapse" || (violation.flood.is_some() && signature != "liveness/message-storm")
 }
 
 /// Finds the line that names a saturated link or processor, among those after the first.

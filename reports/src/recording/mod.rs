@@ -292,6 +292,8 @@ pub struct Violation {
     pub story: Vec<String>,
     /// The disputed data, or the node that makes no progress.
     pub subject: Option<Subject>,
+    /// The kind of message that overloads the cluster.
+    pub flood: Option<String>,
 }
 
 impl Recording {

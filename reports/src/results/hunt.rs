@@ -155,7 +155,13 @@ pub struct First {
 impl Hunted {
     /// Returns the canaries that a reader can act on. Programs have no bugs to plant.
     pub(crate) fn shown_canaries(&self) -> impl Iterator<Item = &Canary> {
-        self.canaries.iter().filter(|canary| canary.protocol != "program")
+        // A hunt of a planted bug that has found it needs no other evidence.
+        let is_proven = |canary: &Canary| {
+            self.prey
+                .iter()
+                .any(|found| found.protocol.split_once('/').is_some_and(|(name, _)| name == canary.protocol))
+        };
+        self.canaries.iter().filter(move |it| it.protocol != "program" && (it.found.is_some() || !is_proven(it)))
     }
 
     /// Findings that differ only in their cause share an item.

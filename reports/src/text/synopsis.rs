@@ -88,7 +88,9 @@ impl Synopsis {
         synopsis.faults = Vec::from_iter((!signature.starts_with("race/")).then(|| fault_line(explanation)));
         // No single step shows a missing event, or a wait.
         let is_about_step = !["sequence/", "liveness/"].iter().any(|check| signature.starts_with(check));
-        synopsis.lead = explanation.summary.lead.clone().filter(|_| is_about_step);
+        let has_flood = recording.violation().is_some_and(|violation| violation.flood.is_some());
+        synopsis.lead =
+            explanation.summary.lead.clone().filter(|lead| is_about_step || (has_flood && lead.is_decisive));
         synopsis
     }
 

@@ -122,6 +122,9 @@ pub struct Violation {
     /// The disputed data, or the node that makes no progress.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subject: Option<Subject>,
+    /// The kind of message that overloads the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub flood: Option<String>,
 }
 
 impl Violation {
@@ -129,7 +132,8 @@ impl Violation {
     pub fn new(check: CheckKind, property: impl Into<String>, at: Instant, story: Vec<String>) -> Violation {
         let property = property.into();
         let (about, against) = (Vec::new(), Vec::new());
-        Violation { check, class: check.class(), property, at, story, about, came: None, against, subject: None }
+        let class = check.class();
+        Violation { check, class, property, at, story, about, came: None, against, subject: None, flood: None }
     }
 
     /// Returns the violated property.

@@ -176,6 +176,11 @@ impl Collapse {
         (self.has_compared && self.since.is_none()).then(|| Finding::held(PROPERTY))
     }
 
+    /// Returns the kind of message that fills the longest queue, while that is long.
+    pub(super) fn flood(&self) -> Option<&'static str> {
+        self.window().iter().rev().find_map(|sample| sample.bottleneck)?.filler.map(|(kind, ..)| kind)
+    }
+
     /// Describes the present overload, if there is one: its trigger, its queue and its cost.
     pub(super) fn describe(&self, cluster: &Cluster<'_>) -> Vec<String> {
         let is_calm = |pair: &[Sample]| pair.iter().all(|sample| sample.bottleneck.is_none());

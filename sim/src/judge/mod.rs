@@ -69,6 +69,7 @@ use recovery::Recovery;
 use rules::LoggedValues;
 use sequence::Sequence;
 use snapshot_loop::SnapshotLoops;
+pub(crate) use storm::Frequent;
 use storm::Storm;
 
 pub(crate) use checkers::judge_history;
@@ -153,6 +154,7 @@ impl Judge {
         let mut verdict = self.table().verdict();
         if let Verdict::Violation(violation) = &mut verdict {
             violation.story.extend_from_slice(&self.output.notes);
+            violation.flood = self.output.flood.filter(|_| violation.class.is_about_time()).map(str::to_owned);
             violation.story.extend(self.checks.audit.introduction(&violation.about));
         }
         verdict
@@ -376,11 +378,13 @@ impl Judge {
         self.checks.collapse.is_saturated()
     }
 
-    /// More events are pending than ever before. `culprit` names the most frequent message.
-    pub(crate) fn on_growth(&mut self, cluster: &Cluster<'_>, pending: u64, culprit: &dyn Fn() -> Option<String>) {
+    /// More events are pending than ever before. `culprit` finds the most frequent message.
+    pub(crate) fn on_growth(&mut self, cluster: &Cluster<'_>, pending: u64, culprit: &dyn Fn() -> Option<Frequent>) {
         if let Some(story) = self.checks.storm.on_growth(cluster, pending) {
             let property = PropertyId::new(CheckKind::Liveness, "message-storm");
-            self.fail(cluster, property, [story].into_iter().chain(culprit()).collect());
+            let culprit = culprit();
+            self.output.flood = culprit.as_ref().map(|culprit| culprit.kind);
+            self.fail(cluster, property, [story].into_iter().chain(culprit.map(|culprit| culprit.text)).collect());
         }
     }
 

@@ -52,6 +52,8 @@ pub(super) struct Output {
     requests: Vec<Request>,
     /// The lines that the explanation of the run's violation gains.
     pub(super) notes: Vec<String>,
+    /// The kind of message that overloads the cluster, if that explains the violation.
+    pub(super) flood: Option<&'static str>,
     /// The invariants whose violations the protocol itself blames on a fault, with its explanation.
     pub(super) claims: Vec<(&'static str, String)>,
 }

@@ -11,6 +11,13 @@ const GROWTH: u64 = 4;
 /// each pair of nodes.
 const MIN_AMPLIFICATION: u64 = 100;
 
+/// The most frequent kind of message.
+pub(crate) struct Frequent {
+    pub(crate) kind: &'static str,
+    /// The sentence that names it, and its main sender.
+    pub(crate) text: String,
+}
+
 #[derive(Clone, Copy)]
 struct Reading {
     pending: u64,

@@ -9,6 +9,7 @@ use crate::base::rng::{Seed, Stream};
 use crate::base::size::values_in;
 use crate::param::{Args, Param, Shape};
 use crate::plan::script::{Script, Scripted, WrongLine};
+use crate::plan::workload::first_write;
 use crate::plan::workload::{NextRequest, WORKLOADS, Workload};
 use crate::plan::{LongRuns, workload};
 use crate::spec::any::{self, Any};
@@ -121,6 +122,11 @@ impl WorkloadType {
     /// parses the results.
     pub fn read_ret(&self, text: &str) -> Option<Ret> {
         self.read_ret.as_ref()?(text)
+    }
+
+    /// Returns whether the clients' key `preload` applies to it.
+    pub fn can_preload(&self) -> bool {
+        !self.reads_answers() && first_write(self.name).is_some()
     }
 
     /// Returns whether the workload can parse results, which makes it a model for histories.

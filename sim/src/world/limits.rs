@@ -10,6 +10,7 @@ use crate::base::slab::Handle;
 use crate::base::time::Span;
 use crate::check::Abort;
 use crate::check::{CheckKind, PropertyId};
+use crate::judge::Frequent;
 use crate::plan::Limits;
 
 /// Number of pending events above which their size is estimated.
@@ -72,11 +73,15 @@ impl Core<'_> {
                 "time stands still: {} events at {}, with more pending at the same instant",
                 limits.instant, self.now
             )];
-            story.extend(self.most_pending());
+            story.extend(self.most_pending().map(|most| most.text));
             self.fail(PropertyId::new(CheckKind::Liveness, "time-stands-still"), story);
         } else if self.coverage.events >= limits.events {
             let sent = self.network.sent().into_iter().map(|sent| (sent.kind, sent.from, sent.count));
-            self.exceed(Abort::EventLimit, format!("{} events", limits.events), most_frequent("message", sent));
+            self.exceed(
+                Abort::EventLimit,
+                format!("{} events", limits.events),
+                most_frequent("message", sent).map(|most| most.text),
+            );
         } else if pending > limits.pending {
             self.stop_storm(&format!("{} events", limits.pending));
         } else if self.has_pending_bytes(bytes) {
@@ -124,7 +129,7 @@ impl Core<'_> {
 
     fn stop_storm(&mut self, limit: &str) {
         let why = format!("{limit} were pending after event {} at {}", self.coverage.events, self.now);
-        self.exceed(Abort::PendingLimit, why, self.most_pending());
+        self.exceed(Abort::PendingLimit, why, self.most_pending().map(|most| most.text));
     }
 
     fn exceed(&mut self, abort: Abort, why: String, culprit: Option<String>) {
@@ -161,14 +166,17 @@ impl Core<'_> {
         sizes.sum::<u64>().saturating_mul(stride as u64)
     }
 
-    fn most_pending(&self) -> Option<String> {
+    fn most_pending(&self) -> Option<Frequent> {
         let messages = self.pending_messages().into_iter();
         most_frequent("pending message", messages.map(|(from, msg)| (self.nodes().message(msg).name.kind, from, 1)))
     }
 }
 
 /// Names the most frequent kind of message, and the sender of most of those.
-fn most_frequent<S: Ord + Display>(what: &str, counts: impl Iterator<Item = (&'static str, S, u64)>) -> Option<String> {
+fn most_frequent<S: Ord + Display>(
+    what: &str,
+    counts: impl Iterator<Item = (&'static str, S, u64)>,
+) -> Option<Frequent> {
     let mut kinds: BTreeMap<&str, BTreeMap<S, u64>> = BTreeMap::new();
     for (kind, sender, count) in counts {
         *kinds.entry(kind).or_default().entry(sender).or_default() += count;
@@ -176,5 +184,7 @@ fn most_frequent<S: Ord + Display>(what: &str, counts: impl Iterator<Item = (&'s
     let total = |senders: &BTreeMap<S, u64>| senders.values().sum::<u64>();
     let (kind, senders) = kinds.iter().max_by_key(|(_, senders)| total(senders))?;
     let (sender, count) = senders.iter().max_by_key(|(_, count)| **count)?;
-    Some(format!("the most frequent {what} is `{kind}` ({}), and {sender} sent the most ({count})", total(senders)))
+    let text =
+        format!("the most frequent {what} is `{kind}` ({}), and {sender} sent the most ({count})", total(senders));
+    Some(Frequent { kind, text })
 }

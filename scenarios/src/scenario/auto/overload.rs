@@ -29,6 +29,10 @@ const BANDWIDTH: u64 = 12_500_000;
 
 const CLIENTS: usize = 100;
 
+/// One of this many runs starts with a value in each of this many keys.
+const PRELOADED_ONE_IN: u64 = 3;
+const PRELOADED_KEYS: u64 = 1_000;
+
 /// The time under load before the trigger, and after its end.
 const CALM: Span = Span::secs(2);
 
@@ -115,12 +119,18 @@ pub(super) fn generate(file: &Scenario, seed: Seed) -> Option<Scenario> {
 }
 
 fn offer_load(run: &mut Scenario, rng: &mut Stream) {
+    let can_preload =
+        run.workload.can_preload() && ["preload", "keys"].iter().all(|key| run.freedom.may_sample("clients", key));
     let (plan, delay) = (&mut run.plan, Delay::Uniform(Span::micros(250), Span::micros(750)));
     (plan.network.delay, plan.network.client_delay) = (delay, delay);
     (plan.clients.open, plan.clients.count) = (true, CLIENTS);
     plan.clients.rate = Some(log_uniform(rng, 30, 100));
     (plan.heal, plan.duration) = (None, CALM);
-    for (key, value) in [("keys", log_uniform(rng, 10, 100)), ("reads", 50 * rng.below(2))] {
+    let (few, reads) = (log_uniform(rng, 10, 100), 50 * rng.below(2));
+    // A transfer of the whole state overloads a link only if there is much of it.
+    plan.clients.preloads |= rng.below(PRELOADED_ONE_IN) == 0 && can_preload;
+    let keys = if plan.clients.preloads { PRELOADED_KEYS } else { few };
+    for (key, value) in [("keys", keys), ("reads", reads)] {
         let mut changed = run.plan.clone();
         changed.clients.mix.set(key, Value::Count(value));
         let is_free = run.plan.clients.mix.get(key).is_some() && run.freedom.may_sample("clients", key);

@@ -5,7 +5,6 @@ use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, Param, ParamError, Raw, RawKind, Shape, Value, suggest};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::plan::workload::first_write;
 use shaketable_sim::protocol::{Line, ProtocolType, WorkloadType};
 
 use super::sections::Sections;
@@ -134,8 +133,7 @@ impl Parser<'_> {
         }
         let is_common = workload.params.iter().all(|param| param.name != "preload");
         if let Some(preload) = raw.get("preload").filter(|it| is_common && it.kind == RawKind::Flag(true)) {
-            let is_supported =
-                !workload.reads_answers() && first_write(workload.name).is_some() && !self.runs_programs();
+            let is_supported = workload.can_preload() && !self.runs_programs();
             if !is_supported || raw.get("script").is_some() || sections.client_count() == Some(0) {
                 let help = "it needs a Rust protocol whose clients draw the workload `register`, `kv`, `counter`, `list` or `queue`";
                 self.error(preload.error("these clients cannot preload the cluster").help(help));
