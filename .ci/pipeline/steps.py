@@ -219,6 +219,7 @@ STEPS = [
         needs=("release",),
         inputs=everything_except(*NOT_CODE, *SUPERVISOR, own="instructions"),
         tools=("valgrind --version",),
+        is_nightly=True,
     ),
     Step(
         "packages",
@@ -227,6 +228,7 @@ STEPS = [
         # It replaces target/release/shaketable, which these steps link.
         after=("tier-2-build", *RELEASE_TESTS, "instructions"),
         inputs=everything_except(*TESTS, own="packages"),
+        is_nightly=True,
     ),
     Step("schemas", ".ci/schemas", needs=("release",), inputs=everything_except(*MANUAL, own="schemas")),
     Step("portability", ".ci/portability", inputs=everything_except(*NOT_CODE, own="portability"), is_nightly=True),

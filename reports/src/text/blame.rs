@@ -26,7 +26,9 @@ pub fn blamed_text(blamed: &Blamed, style: Style) -> String {
     screen.data(format!("the probability of {} in seed {}\n{}", blamed.signature, blamed.seed, plot(blamed)));
     let (points, futures) = (counted(blamed.points.len() as u64, "event"), grouped(blamed.futures()));
     block.line("sampled", &format!("{futures} continuations from {points}, each until {}", rounded(blamed.until)));
-    likely(&mut block, blamed);
+    if blamed.certain != Onset::Beginning {
+        likely(&mut block, blamed);
+    }
     certain(&mut block, blamed);
     let named = [blamed.likely, blamed.certain];
     let others = blamed.turns.iter().filter(|turn| !named.contains(&Onset::At(**turn)));

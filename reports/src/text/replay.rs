@@ -158,15 +158,18 @@ impl ReplayReport<'_> {
             block.lines("operations", &picture(&replayed.operations, style));
             block.faults(&replayed.faults);
         }
-        replayed.recorded.iter().for_each(|past| compared(&mut block, past));
+        replayed.recorded.iter().for_each(|past| compared(&mut block, past, self.is_full));
         block.text()
     }
 
-    /// Returns how the run differs from the recorded one, if it does.
+    /// Returns how the run differs from the recorded one, if it does. A bug that is back is a
+    /// failure, however closely its run follows that one.
     fn differences(&self, style: Style) -> String {
         let mut block = Block::new(style);
         let differing = self.replayed.recorded.iter().filter(|past| past.faithful != Faithful::Exactly);
-        differing.for_each(|past| compared(&mut block, past));
+        for past in differing.filter(|_| self.replayed.judgement() != Judgement::FailsAgain) {
+            compared(&mut block, past, false);
+        }
         block.text()
     }
 }
@@ -211,7 +214,8 @@ fn picture(operations: &[Bar], style: Style) -> Vec<String> {
     picture.lines().chain(legend.lines()).map(|line| line.strip_prefix("  ").unwrap_or(line).to_owned()).collect()
 }
 
-fn compared(block: &mut Block, past: &Past) {
+/// `with_event` adds the line of the trace at which the runs diverge.
+fn compared(block: &mut Block, past: &Past, with_event: bool) {
     if let Some(version) = &past.other_version {
         block.line("recorded by", &format!("version {version}, not this version"));
     }
@@ -220,7 +224,7 @@ fn compared(block: &mut Block, past: &Past) {
         let after = left.after.as_ref().map_or("the start".to_owned(), place);
         let before = left.before.as_ref().map_or("the end".to_owned(), place);
         block.line("recorded", &format!("digest {:016x}; the runs diverge between {after} and {before}", past.digest));
-        if let Some(event) = &left.event {
+        if let Some(event) = left.event.as_ref().filter(|_| with_event) {
             block.line("event", event);
         }
     }

@@ -66,7 +66,7 @@ fn what_was_never_in_doubt_and_what_is_not_sure_are_said_to_be_so() {
     };
     let at_once = Turn { before: point(400, 15), after: point(421, 100) };
     let sudden = Blamed { likely: Onset::At(at_once), certain: Onset::At(at_once), turns: vec![], ..report() };
-    let end = |text: String| text.lines().skip_while(|line| !line.contains("likely")).collect::<Vec<_>>().join("\n");
+    let end = |text: String| text.lines().skip_while(|line| !line.contains("sampled")).collect::<Vec<_>>().join("\n");
     insta::assert_snapshot!(end(blamed_text(&likely, Style::Plain)));
     insta::assert_snapshot!(end(blamed_text(&certain, Style::Plain)));
     insta::assert_snapshot!(end(blamed_text(&sudden, Style::Plain)));
