@@ -64,9 +64,11 @@ fn number(row: &Row) -> String {
     row.step.as_ref().map_or_default(|(number, _)| number.to_string())
 }
 
-/// Returns the file's name and the line of a step's code.
+/// Returns the file's name and the line of a step's code. A `mod.rs` keeps its folder.
 fn file_and_line(step: &Step) -> String {
-    step.source.as_ref().and_then(|source| source.rsplit(['/', '\\']).next()).map_or_default(visible)
+    let parts = Vec::from_iter(step.source.iter().flat_map(|source| source.split(['/', '\\'])));
+    let kept = if parts.last().is_some_and(|file| file.starts_with("mod.rs:")) { 2 } else { 1 };
+    visible(&parts[parts.len().saturating_sub(kept)..].join("/"))
 }
 
 impl Layout {
