@@ -1,6 +1,7 @@
 //! The short form of a step: who acts, how and on what. Also chooses the step to look at first.
 
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_sim::check::Flood;
 
 use super::contents::{body, cut};
 use super::decisive::{Chosen, Reason, quorum};
@@ -285,7 +286,7 @@ pub(super) fn lead(failure: &Failure<'_>, rows: &[Row]) -> Option<Lead> {
         let text = format!("{node} sends {} before it has synced its write", early.response);
         return steps().find(|(row, ..)| row.event == early.event).map(|step| lead(step, true, text));
     }
-    if let Some((place, kind)) =
+    if let Some((place, Flood { message: kind, .. })) =
         failure.stall.as_ref().and_then(Stall::flooding_step).zip(failure.violation.flood.as_ref())
     {
         let step @ (.., brief) = steps().find(|(row, ..)| row.event == place)?;

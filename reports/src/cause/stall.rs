@@ -204,14 +204,16 @@ fn shape(failure: &Failure<'_>, place: Place) -> Option<Shape> {
 /// Returns the length of the overloading messages that an event has sent, as the trace has them.
 /// Without its details, each counts as one.
 fn flooded(failure: &Failure<'_>, place: Place) -> usize {
-    let (line, flood) = (failure.line(place), failure.violation.flood.as_deref());
+    let (line, flood) = (failure.line(place), failure.violation.flood.as_ref().map(|it| it.message.as_str()));
     let sends = effects(&line).iter().filter(|effect| effect["msg"].as_str() == flood);
     sends.map(|send| send["body"].to_string().len()).sum::<usize>().max(flooding_lines(failure, place).count())
 }
 
 /// Returns the `file:line` of each overloading message that an event has sent.
 pub(super) fn flooding_lines<'a>(failure: &Failure<'a>, place: Place) -> impl Iterator<Item = &'a str> {
-    let flood = failure.violation.flood.as_deref();
+    // A response can have the kind of its request, so only the main sender counts.
+    let flood = failure.violation.flood.as_ref().filter(|flood| flood.sender == failure.name(failure.lane(place)));
+    let flood = flood.map(|flood| flood.message.as_str());
     let sends = failure.recording.code.sources(place);
     sends.filter(move |(effect, _)| flood.is_some() && effect.strip_prefix("send ") == flood).map(|(_, line)| line)
 }

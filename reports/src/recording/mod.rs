@@ -43,6 +43,7 @@ pub(crate) use window::Omitted;
 
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::base::time::Instant;
+use shaketable_sim::check::Flood;
 use shaketable_sim::facts::view::Subject;
 use shaketable_sim::result::availability::Availability;
 use shaketable_sim::result::table::ResultCounts;
@@ -292,8 +293,8 @@ pub struct Violation {
     pub story: Vec<String>,
     /// The disputed data, or the node that makes no progress.
     pub subject: Option<Subject>,
-    /// The kind of message that overloads the cluster.
-    pub flood: Option<String>,
+    /// The messages that overload the cluster.
+    pub flood: Option<Flood>,
 }
 
 impl Recording {

@@ -302,7 +302,7 @@ impl Reader {
                 against: against.iter().copied().collect(),
                 story: story.filter_map(Value::as_str).map(str::to_owned).collect(),
                 subject: of.get("subject").and_then(|subject| serde_json::from_value(subject.clone()).ok()),
-                flood: of.get("flood").and_then(Value::as_str).map(str::to_owned),
+                flood: of.get("flood").and_then(|flood| serde_json::from_value(flood.clone()).ok()),
             }
         });
         let list = |path: &str| line.pointer(path).and_then(Value::as_array).into_iter().flatten();

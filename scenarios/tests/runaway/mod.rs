@@ -185,6 +185,7 @@ fn a_storm_is_a_violation_that_shrinks() {
     let folder = folder("runaway-multiplying", &scenario("step", "defect = \"storm\"", ""));
     let found = json(&folder, "run scenarios/bad.toml --seed 1", 1)["scenarios"][0]["violations"][0].take();
     assert_has(&found.to_string(), &["liveness/message-storm", "messages multiply", "`Gossip`"]);
+    assert_has(&stdout(&folder, "replay scenarios/bad.toml --seed 1", 1), &["most of the `Gossip` traffic"]);
     // The exit code says that the budget has ended the search.
     let shrunk = stdout(&folder, "shrink scenarios/bad.toml --seed 1 --runs 5", 75);
     assert_has(&shrunk, &["SHRUNK", "liveness/message-storm"]);

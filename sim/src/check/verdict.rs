@@ -122,9 +122,18 @@ pub struct Violation {
     /// The disputed data, or the node that makes no progress.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subject: Option<Subject>,
-    /// The kind of message that overloads the cluster.
+    /// The messages that overload the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub flood: Option<String>,
+    pub flood: Option<Flood>,
+}
+
+/// The messages that fill the longest queue, or that multiply.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, serde::Deserialize)]
+pub struct Flood {
+    /// Their kind.
+    pub message: String,
+    /// The node or client that has sent most of them.
+    pub sender: String,
 }
 
 impl Violation {

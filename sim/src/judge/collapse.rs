@@ -9,7 +9,7 @@ use std::fmt;
 use super::{Cluster, describe};
 use crate::base::id::{Endpoint, NodeId};
 use crate::base::time::{Instant, Span};
-use crate::check::{CheckKind, PropertyId};
+use crate::check::{CheckKind, Flood, PropertyId};
 use crate::faults::InjectedFault;
 use crate::machine::network::Side;
 use crate::result::availability::brief;
@@ -176,9 +176,10 @@ impl Collapse {
         (self.has_compared && self.since.is_none()).then(|| Finding::held(PROPERTY))
     }
 
-    /// Returns the kind of message that fills the longest queue, while that is long.
-    pub(super) fn flood(&self) -> Option<&'static str> {
-        self.window().iter().rev().find_map(|sample| sample.bottleneck)?.filler.map(|(kind, ..)| kind)
+    /// Returns the messages that fill the longest queue, while that is long.
+    pub(super) fn flood(&self) -> Option<Flood> {
+        let (kind, _, sender) = self.window().iter().rev().find_map(|sample| sample.bottleneck)?.filler?;
+        Some(Flood { message: kind.to_owned(), sender: sender.to_string() })
     }
 
     /// Describes the present overload, if there is one: its trigger, its queue and its cost.

@@ -154,7 +154,7 @@ impl Judge {
         let mut verdict = self.table().verdict();
         if let Verdict::Violation(violation) = &mut verdict {
             violation.story.extend_from_slice(&self.output.notes);
-            violation.flood = self.output.flood.filter(|_| violation.class.is_about_time()).map(str::to_owned);
+            violation.flood = self.output.flood.clone().filter(|_| violation.class.is_about_time());
             violation.story.extend(self.checks.audit.introduction(&violation.about));
         }
         verdict
@@ -383,7 +383,7 @@ impl Judge {
         if let Some(story) = self.checks.storm.on_growth(cluster, pending) {
             let property = PropertyId::new(CheckKind::Liveness, "message-storm");
             let culprit = culprit();
-            self.output.flood = culprit.as_ref().map(|culprit| culprit.kind);
+            self.output.flood = culprit.as_ref().map(|culprit| culprit.flood.clone());
             self.fail(cluster, property, [story].into_iter().chain(culprit.map(|culprit| culprit.text)).collect());
         }
     }

@@ -3,7 +3,7 @@
 use super::Cluster;
 use crate::base::id::ClientId;
 use crate::base::time::Instant;
-use crate::check::Verdict;
+use crate::check::{Flood, Verdict};
 use crate::plan::Plan;
 use crate::result::table::{self, Finding, Table};
 
@@ -52,8 +52,8 @@ pub(super) struct Output {
     requests: Vec<Request>,
     /// The lines that the explanation of the run's violation gains.
     pub(super) notes: Vec<String>,
-    /// The kind of message that overloads the cluster, if that explains the violation.
-    pub(super) flood: Option<&'static str>,
+    /// The messages that overload the cluster, if they explain the violation.
+    pub(super) flood: Option<Flood>,
     /// The invariants whose violations the protocol itself blames on a fault, with its explanation.
     pub(super) claims: Vec<(&'static str, String)>,
 }

@@ -4,6 +4,7 @@
 //! its cause. In a storm, the pile grows fourfold while hardly any timer or request occurs.
 
 use super::Cluster;
+use crate::check::Flood;
 
 const GROWTH: u64 = 4;
 
@@ -13,7 +14,7 @@ const MIN_AMPLIFICATION: u64 = 100;
 
 /// The most frequent kind of message.
 pub(crate) struct Frequent {
-    pub(crate) kind: &'static str,
+    pub(crate) flood: Flood,
     /// The sentence that names it, and its main sender.
     pub(crate) text: String,
 }

@@ -8,7 +8,7 @@ use crate::base::id::NodeId;
 use crate::base::size::json_size;
 use crate::base::slab::Handle;
 use crate::base::time::Span;
-use crate::check::Abort;
+use crate::check::{Abort, Flood};
 use crate::check::{CheckKind, PropertyId};
 use crate::judge::Frequent;
 use crate::plan::Limits;
@@ -186,5 +186,5 @@ fn most_frequent<S: Ord + Display>(
     let (sender, count) = senders.iter().max_by_key(|(_, count)| **count)?;
     let text =
         format!("the most frequent {what} is `{kind}` ({}), and {sender} sent the most ({count})", total(senders));
-    Some(Frequent { kind, text })
+    Some(Frequent { flood: Flood { message: (*kind).to_owned(), sender: sender.to_string() }, text })
 }
