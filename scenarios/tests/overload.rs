@@ -73,6 +73,8 @@ fn a_burst_multiplies_the_rate_while_it_lasts() {
 
 #[test]
 fn the_explanation_of_a_collapse_names_its_loop() {
+    let source = include_str!("../../protocols/src/raft/leader.rs");
+    let heartbeat = source.lines().position(|line| line.contains("fn send_heartbeat")).unwrap() + 1;
     let output = shaketable(&["replay", "scenarios/negative/raft-ignores-backlog.toml", "--seed=0"]).stdout;
     let text = Vec::from_iter(output.split_whitespace()).join(" ");
     for part in [
@@ -85,6 +87,8 @@ fn the_explanation_of_a_collapse_names_its_loop() {
     ] {
         assert!(text.contains(part), "{part} is missing in:\n{output}");
     }
+    let line: usize = text.rsplit("raft/leader.rs:").next().unwrap().split(' ').next().unwrap().parse().unwrap();
+    assert!(line < heartbeat, "an empty heartbeat is blamed:\n{output}");
 }
 
 #[test]

@@ -79,7 +79,7 @@ pub(super) fn step(failure: &Failure<'_>, slice: &Chosen, row: &Row) -> Option<S
     match (band, returned, failure.recording.lane(lane).kind) {
         (Some(band), ..) => describe_fault(failure, band, row, &mut step),
         (_, Some(index), _) => step.clauses.push(outcome(failure, failure.operations[index], row)),
-        (.., LaneKind::Node | LaneKind::Client) if is_program => describe_program(failure, row, &mut step),
+        (.., LaneKind::Node | LaneKind::Client) if is_program => describe_program(row, &mut step),
         (.., LaneKind::Node) if !matches!(row.mark, Mark::Dropped | Mark::Held) => {
             describe_handler(failure, reasons, row, &mut step);
         }
@@ -137,8 +137,7 @@ fn outcome(failure: &Failure<'_>, operation: &Operation, row: &Row) -> String {
 }
 
 /// The action of a program is a line of its log, or a request that has passed its socket.
-fn describe_program(failure: &Failure<'_>, row: &Row, step: &mut Step) {
-    step.node = row.from.map_or(step.node.clone(), |sender| failure.name(sender).to_owned());
+fn describe_program(row: &Row, step: &mut Step) {
     let action = row.text.strip_prefix(&step.node).and_then(|rest| rest.strip_prefix(' ')).unwrap_or(&row.text);
     let all = Vec::from_iter([action].into_iter().chain(row.effects.iter().map(String::as_str))).join("; ");
     step.clauses.push(if row.step.is_some() { all } else { cut(&all, MAX_CONTENTS) });
@@ -189,7 +188,7 @@ fn describe_handler(failure: &Failure<'_>, reasons: &[Reason], row: &Row, step: 
     if is_stored && !reasons.contains(&Reason::EarlyAcknowledgement) {
         sources.compact_sort_by_key(|(_, effect)| !effect.starts_with("write"));
     }
-    let main = stall::flooding_lines(failure, row.event).next().or(sources.first().map(|(line, _)| *line));
+    let main = stall::flooding_line(failure, row.event).or(sources.first().map(|(line, _)| *line));
     step.source = main.map(str::to_owned);
 }
 

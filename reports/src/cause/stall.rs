@@ -150,7 +150,9 @@ impl Stall {
             let (Some(shape), lane) = (shape(failure, place), failure.lane(place)) else { continue };
             let recurring =
                 shapes.entry(shape).or_insert(Recurring { last: place, count: 0, nodes: Vec::new(), flooded: 0 });
-            recurring.flooded += if shape.floods { flooded(failure, place) } else { 0 };
+            if shape.floods {
+                recurring.flooded += flooded(failure, place).iter().map(|(length, _)| length).sum::<usize>();
+            }
             (recurring.last, recurring.count) = (place, recurring.count + 1);
             if let Err(index) = recurring.nodes.binary_search(&lane) {
                 recurring.nodes.insert(index, lane);
@@ -201,16 +203,23 @@ fn shape(failure: &Failure<'_>, place: Place) -> Option<Shape> {
     })
 }
 
-/// Returns the length of the overloading messages that an event has sent, as the trace has them.
-/// Without its details, each counts as one.
-fn flooded(failure: &Failure<'_>, place: Place) -> usize {
+/// Returns the length of each overloading message that an event has sent, as the trace has it, and
+/// its `file:line`. Without the event's details, each has the length 1.
+fn flooded<'a>(failure: &Failure<'a>, place: Place) -> Vec<(usize, &'a str)> {
     let (line, flood) = (failure.line(place), failure.violation.flood.as_ref().map(|it| it.message.as_str()));
     let sends = effects(&line).iter().filter(|effect| effect["msg"].as_str() == flood);
-    sends.map(|send| send["body"].to_string().len()).sum::<usize>().max(flooding_lines(failure, place).count())
+    let lengths = sends.map(|send| send["body"].to_string().len());
+    lengths.chain(std::iter::repeat(1)).zip(flooding_lines(failure, place)).collect()
+}
+
+/// Returns the `file:line` of the largest overloading message that an event has sent.
+pub(super) fn flooding_line<'a>(failure: &Failure<'a>, place: Place) -> Option<&'a str> {
+    flooding_lines(failure, place).next()?;
+    flooded(failure, place).into_iter().max().map(|(_, line)| line)
 }
 
 /// Returns the `file:line` of each overloading message that an event has sent.
-pub(super) fn flooding_lines<'a>(failure: &Failure<'a>, place: Place) -> impl Iterator<Item = &'a str> {
+fn flooding_lines<'a>(failure: &Failure<'a>, place: Place) -> impl Iterator<Item = &'a str> {
     // A response can have the kind of its request, so only the main sender counts.
     let flood = failure.violation.flood.as_ref().filter(|flood| flood.sender == failure.name(failure.lane(place)));
     let flood = flood.map(|flood| flood.message.as_str());

@@ -39,8 +39,12 @@ pub fn shrunk_text(shrunk: &Shrunk, page: Option<&str>, style: Style) -> String 
     let result = format!("{}, in {}", headline(before, after), counted(shrunk.runs, "run"));
     match shrunk.exit() {
         Exit::Pass => screen.with_verdict(Mark::Shrunk, &result),
+        Exit::Stopped if before == after => {
+            let runs = counted(shrunk.runs, "run");
+            screen.with_verdict(Exit::Stopped, &format!("nothing was removed in {runs}; raise `--runs` or `--for`"))
+        }
         Exit::Stopped => screen
-            .with_verdict(Mark::Shrunk, &format!("{result}; the budget ran out, so repeat the command to continue")),
+            .with_verdict(Mark::Shrunk, &format!("{result}; to continue, repeat it with more `--runs` or `--for`")),
         exit => screen.with_verdict(exit, &format!("{result}; repeat the command to continue")),
     }
 }
@@ -116,6 +120,15 @@ mod tests {
         }
         assert!(!shrunk_text(&report(), None, Style::Plain).contains("the reference implementation"));
         assert_eq!(shrunk_json(&report())["right"], Value::Null);
+    }
+
+    #[test]
+    fn a_case_that_has_not_shrunk_is_not_called_shrunk() {
+        let text = shrunk_text(&Shrunk { after: report().before, ..report() }, None, Style::Plain);
+        assert!(
+            text.ends_with("INCONCLUSIVE  nothing was removed in 1,061 runs; raise `--runs` or `--for`\n"),
+            "{text}"
+        );
     }
 
     #[test]
