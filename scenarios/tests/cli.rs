@@ -273,7 +273,7 @@ fn blame_without_time_says_that_nothing_was_measured() {
     let case = "scenarios/regressions/synod-value-by-count-p2b.toml";
     let output = shaketable(&["blame", case, "--for", "0s"]);
     assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
-    assert!(output.stdout.contains("nothing: the time limit expired"), "{}", output.stdout);
+    assert!(output.stdout.contains(": the time limit expired before"), "{}", output.stdout);
 }
 
 /// Of these faults only the last can strike.

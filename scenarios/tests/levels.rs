@@ -70,7 +70,7 @@ fn a_level_can_be_asked_for() {
         assert_eq!(found.map(|finding| finding["verdict"] == word), (code != 2).then_some(true), "{report:#}");
     }
     // Levels that hold are not listed one by one.
-    assert_eq!(check(&[&named("txn-ok.edn")]).stdout.lines().count(), 1);
+    assert_eq!(check(&[&named("txn-ok.edn")]).stdout.lines().count(), 2);
     // The assumption provides dependencies. Without it, an order of the versions has to be found.
     let blind = named("blind-ok.edn");
     for assumed in [&[][..], &["--assume", "linearizable-keys"]] {

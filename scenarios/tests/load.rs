@@ -71,7 +71,7 @@ fn a_request_waits_for_its_own_processing() {
 fn an_overload_meets_no_bound_on_latency() {
     let (directory, bound) = (project("overload", SERVER), "--set=expect.bounds=p99 <= 10ms");
     let dropping = ["--set=clients.loop=open", "--set=clients.pause.exponential.mean=250us", bound];
-    assert_contains(&text(&directory, &dropping, 1), &["a request that was dropped", "are lower bounds"]);
+    assert_contains(&text(&directory, &dropping, 1), &["a wait that never ended in a success", "are lower bounds"]);
     text(&directory, &["--set=clients.rate=4000", bound], 1);
     text(&directory, &["--set=clients.rate=300", bound], 0);
     // After a second, the server has served a quarter of the arrivals. The last one waits for 3 s.

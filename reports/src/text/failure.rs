@@ -169,6 +169,9 @@ impl Violation<'_> {
             synopsis.sentence = format!("the reference implementation fails too: {}", synopsis.sentence);
         }
         let mut block = synopsis.block(mark, signature, &self.places(), style);
+        if details && mark == Mark::Missed {
+            block.line("check", signature);
+        }
         match mark {
             Mark::Missed => block.next(Next { purpose: "see the run", command: example.reproduce.clone() }),
             _ => block.reproduce(&example.reproduce),

@@ -133,7 +133,7 @@ fn cases_commands_hunts_and_shards_keep_the_options() {
         replayed.stderr
     );
     assert_contains(
-        &expect(&project, &format!("diff {selection} --seed 0 --other-seed 1"), 0),
+        &expect(&project, &format!("diff {selection} --seed 0 --other-seed 1 --format json"), 0),
         &[&format!("replay {selection} --seed 0")],
     );
     file(&project.0, "ci/test.env", "API_TOKEN=swordfish\nWORD=new");

@@ -140,8 +140,10 @@ fn a_failure_of_the_startup_does_not_hide_another_with_the_same_message() {
     let parts = ["2 failures found", "an unsynced start-up: damaged", "it passes if the writes of the start-up are"];
     assert_has(&report, &parts);
     let case = report.split_whitespace().skip_while(|word| *word != "replay").nth(1).expect("a case");
-    let heading = project.expect(&["replay", case], 1).lines().rev().take(10).collect::<String>();
-    assert_has(&heading, &["from its log: damaged", " fault"]);
+    let replay = project.expect(&["replay", case], 1);
+    let (steps, finding) = replay.split_once("\nFAIL  ").expect("a finding");
+    assert_has(steps, &[" fault "]);
+    assert_has(finding, &["from its log damaged"]);
 }
 
 #[test]

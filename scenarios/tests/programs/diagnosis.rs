@@ -99,7 +99,7 @@ fn a_hunt_names_the_decisive_call_in_its_first_lines() {
     for text in [hunted, replayed] {
         assert_order(
             &first_lines_of_finding(&text),
-            &["blocked call: worker: `stuck ask work`", "to server:7000: no response"],
+            &["blocked call", "worker: `stuck ask work`", "to server:7000: no response"],
         );
     }
 }
@@ -120,7 +120,7 @@ fn a_failed_test_names_a_restart_loop_in_its_first_lines() {
         let replayed = project.expect(&["replay", &file(&project.0, "s.toml", &scenario), "--seed=0"], 1);
         first_lines_of_finding(&replayed)
     };
-    assert_order(&first_lines("false"), &["restart loop: db exited with code 1 after", "FATAL: the lock is empty"]);
+    assert_order(&first_lines("false"), &["restart loop", "db exited with code 1 after", "FATAL: the lock is empty"]);
     let recovered = first_lines("[ $starts = 6 ]");
     assert!(!recovered.contains("restart loop"), "{recovered}");
 }

@@ -70,7 +70,8 @@ fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
 
     let resumed = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
     assert!(
-        resumed.lines().any(|line| line.starts_with("  needs ") && line.contains(PAUSE)) && !resumed.contains("canary"),
+        resumed.lines().any(|line| line.starts_with("  needs ") && line.contains("pause app at 1s for 3s"))
+            && !resumed.contains("canary"),
         "{resumed}"
     );
 }
@@ -127,7 +128,7 @@ fn blame_names_the_necessary_faults_first_and_keeps_its_limits() {
     let stopped = project.json("blame s.toml --seed=0 --for=1ms", 3);
     assert_eq!((&stopped["faults"]["minimal"], &stopped["points"]), (&json!(false), &json!([])));
     // Without experiments, the repeated kills must not hide the pause either.
-    assert!(project.expect(&["run", "s.toml", "--seed=0"], 1).contains(PAUSE));
+    assert!(project.expect(&["run", "s.toml", "--seed=0"], 1).contains("pause app at 1s"));
 }
 
 /// Both searches read the host's clock between their runs.
@@ -147,7 +148,7 @@ fn the_causal_view_prefers_distinct_faults_and_omits_ineffective_ones() {
     let no_traffic = "[[fault]]\ncut = { from = 'app', to = 'other', at = '15s', for = '1s' }";
     let project = project("needed-view", &format!("{ONE_PAUSE}{no_traffic}"));
     let text = project.expect(&["replay", "s.toml", "--seed=0"], 1);
-    assert!(text.contains("Fault: pause app") && !text.contains("Fault: cut"), "{text}");
+    assert!(text.contains("fault  pause app") && !text.contains("fault  cut"), "{text}");
 }
 
 /// The message says how often the service has started.

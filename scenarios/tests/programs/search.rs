@@ -255,6 +255,6 @@ fn a_counterexample_has_only_the_state_that_the_logs_report() {
         "[ -e /tmp/old ] || echo late; : >/tmp/old; echo leads",
         "log = { leader = 'leads', ready = 'late' }\n[[fault]]\nkill = { node = 'n1', at = '1s', for = '1s', max-down = 'any' }",
     );
-    let text = project.expect(&["replay", "s.toml", "--seed=0"], 1);
+    let text = project.expect(&["replay", "s.toml", "--seed=0", "--full"], 1);
     assert!(text.contains("nodes: n1 leader") && !text.contains("commit"), "{text}");
 }

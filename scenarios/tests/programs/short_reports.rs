@@ -80,7 +80,7 @@ fn a_failed_test_shows_the_new_error_of_its_service() {
     let scenario = format!("{SERVICE}test.after = 'false'\n{KILL}");
     let report = project.expect(&["replay", &file(&project.0, "s.toml", &scenario), "--seed=0"], 1);
     let lead = report.split("\n\n").find(|part| part.starts_with("FAIL  ")).unwrap_or_default();
-    assert!(lead.contains("api logs: cache not available") && !lead.contains("cannot tune"), "{report}");
+    assert!(lead.contains("api logs  cache not available") && !lead.contains("cannot tune"), "{report}");
 }
 
 #[test]

@@ -165,7 +165,7 @@ fn commands_that_were_resent_together_make_one_finding() {
     // The run without faults, a screening of each command, and one confirmation.
     assert_eq!(hunted["scenarios"][0]["runs"], 4);
     let replay = project.expect(&["replay", case_of(&hunted["found"][0])], 1);
-    assert_has(&replay, &["sent again: SADD set a; RPUSH add b", "its response: 1; 2"]);
+    assert_has(&replay, &["sent again SADD set a; RPUSH add b", "its response 1; 2"]);
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn an_assertion_counts_although_the_error_reaches_the_test() {
     let project = store("error-and-assertion", &tests("add"));
     let hunted = test(&project, "--from=0", 1);
     let replay = project.expect(&["replay", case_of(&hunted["found"][0])], 1);
-    assert_has(&replay, &["this assertion does not fail when", "its message: AssertionError: 2 != 1"]);
+    assert_has(&replay, &["this assertion does not fail when", "its message AssertionError: 2 != 1"]);
     set_test(&project, &tests("set"));
     assert!(full_findings(&test(&project, "--from=0", 0)).is_empty());
 }

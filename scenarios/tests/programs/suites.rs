@@ -81,11 +81,11 @@ fn a_client_that_resends_a_write_is_a_violation() {
     let replay = project.expect(&["replay", case_of(&hunted["found"][0]["causes"][0])], 1);
     let story = [
         "and passes when the request is refused",
-        "its message: expected 1, got 2",
+        "its message expected 1, got 2",
         "request from c1 to store: INCR n 0",
-        "lost response: 1",
-        "sent again: INCR n 0",
-        "its response: 2",
+        "lost response 1",
+        "sent again INCR n 0",
+        "its response 2",
         "exactly as recorded",
     ];
     assert_has(&replay, &story);
