@@ -50,7 +50,7 @@ impl Core<'_> {
         self.measure_response(node);
     }
 
-    /// Must follow each start, stop, pause and stall of a node, and each change of the active faults.
+    /// Must follow each start, stop, pause and stall of a node, and each change of the faults.
     pub(in crate::world) fn measure_availability(&mut self) {
         if self.nodes.is_some() {
             self.with_nodes(|nodes, core| core.measure_availability_of(nodes));
