@@ -310,7 +310,7 @@ fn the_command_finds_the_compose_file_and_prints_its_scenario() {
     let image = "mkdir -p images/store && cp --parents $(ldd suite | grep -o '/[^ ]*') suite images/store";
     assert!(Command::new("sh").args(["-c", image]).current_dir(&project.0).status().expect("sh runs").success());
     let text = project.expect(&["test", "--from=0", "--duration=2s", "--", "./suite", "test", "resends"], 1);
-    assert_has(&text, &["check command/suite", "needs lose-response = {", "2 failures found in 6 runs"]);
+    assert_has(&text, &["check command/suite", "needs lose-response store (", "2 failures found in 6 runs"]);
     let page = text.split_whitespace().find(|word| word.ends_with(".html")).expect("a page");
     assert!(page_data(&project.0.join(page.trim_start_matches("file://"))).contains("lost response: 1"));
 

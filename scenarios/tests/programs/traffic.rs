@@ -67,7 +67,10 @@ fn the_requests_of_a_failed_test_are_decoded_and_explained() {
         file(&project.0, name, text);
     }
     let report = project.expect(&["replay", "s.toml", "--seed=0", "--trace=t.jsonl"], 1);
-    assert!(report.contains("lost response: GET /order?again"), "{report}");
+    assert!(
+        report.lines().any(|line| line.starts_with("  lost response ") && line.ends_with(" GET /order?again")),
+        "{report}"
+    );
     let replayed: Value =
         project.command(&["replay", "s.toml", "--seed=0", "--format=json"]).stdout.parse().expect("JSON");
     let suspect = &replayed["suspect-requests"][0];
