@@ -144,7 +144,7 @@ fn run_ends_with_the_violation_and_shrink_writes_a_page() {
         assert!(text.ends_with("\nFAIL  1 of 1 run failed\n") && text.contains("\nnot hit") == has_counters, "{text}");
     }
     let text = shaketable(&["shrink", &scenario, "--seed=0", "--runs=50", "--to", &format!("{out}/small.toml")]).stdout;
-    assert!(text.ends_with(&format!("or open {out}/small.html\n")), "{text}");
+    assert!(text.contains(&format!("or open {out}/small.html\n\n")), "{text}");
     shaketable(&["replay", &format!("{out}/small.toml"), "--page", &format!("{out}/replayed.html")]);
     assert!(
         fs::read(folder.join("small.html")).expect("a page") == fs::read(folder.join("replayed.html")).expect("a page")

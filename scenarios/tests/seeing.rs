@@ -140,9 +140,9 @@ fn a_failing_run_is_compared_with_the_nearest_that_passes() {
     let by_chance = nearest("scenarios/negative/raft-read-joins-round.toml", &["--seed", "7", "--page", page]);
     assert_eq!(by_chance.code, Some(0), "{}", by_chance.stderr);
     let text = &by_chance.stdout;
-    let line = text.lines().find(|line| line.starts_with("   B is the same run up to ")).expect("how it follows");
+    let line = text.lines().find(|line| line.contains("  B is the same run up to ")).expect("how it follows");
     assert!(line.ends_with("s, then with different randomness"), "{line}");
-    assert!(text.contains(": violates linearizability/read ") && text.contains(": pass "), "{text}");
+    assert!(text.contains(": violates linearizability/read\n") && text.contains(": pass\n"), "{text}");
     let common = text.lines().find_map(|line| line.strip_prefix("DIFFER  after ")?.split(' ').next()).expect("how far");
     assert!(common.replace(',', "").parse::<usize>().expect("a number") > 500, "{text}");
     assert!(std::fs::read_to_string(page).expect("a page").contains("<script"));

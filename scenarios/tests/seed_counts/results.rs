@@ -100,7 +100,7 @@ fn a_disabled_bound_or_sequence_is_not_tested() {
     let scenario = "protocol = 'raft'\nnodes = 3\nduration = '1s'\nseeds = '0..2'\n\
                     expect = { max-outage = '1ms', sequence = [{ returns = 'c1#9999' }] }";
     let directory = project("disabled-expectations", scenario);
-    assert_has(&text(&directory, "run s.toml --set=check.disable=sequence", 1), &["liveness/outage"]);
+    assert_has(&text(&directory, "run s.toml --set=check.disable=sequence", 1), &["`max-outage` in [expect] allows"]);
     assert_has(&text(&directory, "run s.toml --set=check.disable=liveness", 1), &["sequence/missed"]);
     let report = text(&directory, "run s.toml --set=check.disable=[sequence,liveness/outage]", 0);
     assert_has(&report, &["not tested liveness/outage, sequence: disabled in [check]"]);

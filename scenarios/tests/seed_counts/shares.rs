@@ -33,7 +33,7 @@ fn a_share_counts_the_seeds_that_meet_the_bound_on_their_own() {
     assert_eq!(check(&row(&met, "run s.toml"), "liveness/share")["result"], "held");
 
     let missed = with("missed", &format!("failover <= 200ms in {}%", within * 100 / 40 + 20));
-    assert_has(&text(&missed, "run s.toml --report=r.html --junit=j.xml", 1), &["check liveness/share", &sample]);
+    assert_has(&text(&missed, "run s.toml --report=r.html --junit=j.xml", 1), &["MISSED", &sample]);
     let result = row(&missed, "run s.toml");
     assert_eq!(
         (&result["outcomes"]["passed"], &check(&result, "linearizability")["result"]),
