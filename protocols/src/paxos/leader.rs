@@ -213,7 +213,8 @@ impl<S: Spec> Paxos<S> {
                     return;
                 }
                 let is_full = leader.waiting.len() >= MAX_QUEUED_WINDOWS * self.config.window;
-                if is_full && self.config.rules.ignores_queued_retry() {
+                let has_given_up = || leader.waiting.iter().any(|(queued, _)| queued.op.client == id.op.client);
+                if is_full && has_given_up() && self.config.rules.ignores_queued_retry() {
                     return ctx.refuse(id);
                 }
                 leader.waiting.push_back((id, op));

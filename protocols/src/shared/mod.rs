@@ -35,6 +35,6 @@ pub(crate) mod slice;
 pub(crate) mod stability;
 pub(crate) mod tables;
 
-/// A leader refuses an operation that would have to wait for this many windows of earlier ones.
-/// Without that limit, it could spend all its time on operations whose clients have given up.
+/// While this many windows of operations wait, a leader refuses a client that already has one of
+/// them. Otherwise it could spend all its time on operations that their clients have given up.
 pub(crate) const MAX_QUEUED_WINDOWS: usize = 8;
