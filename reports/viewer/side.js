@@ -76,11 +76,9 @@ function drawFailure(app, violation) {
   const { cause } = trace.run;
   const { performance, property, message, story } = violation;
   if (performance && !(cause && app.view.main === "cause")) {
-    // The saturated queue explains the other findings, so it comes first.
-    const findings = [...story.slice(performance.queueLine), ...story.slice(0, performance.queueLine)];
     return [
       h("section", { class: "summary" }, h("h2", { class: "anomaly" }, performance.missesBound ? "Missed bound" : "Overload"), h("p", { class: "message" }, message),
-        h("ul", { class: "findings" }, ...[...findings, ...(cause?.advice ? [cause.advice] : [])].map((line) => h("li", {}, line)))),
+        h("ul", { class: "findings" }, ...[...story, ...(cause?.advice ? [cause.advice] : [])].map((line) => h("li", {}, line)))),
       performance.isPlotted ? drawSlowest(app, samplesOf(trace)) : null,
     ];
   }

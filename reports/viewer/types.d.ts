@@ -20,7 +20,7 @@ interface Violation {
    * Of a missed bound or an overload: which it is, whether the plots explain it, its limit on
    * latency, and the line of `story` that names a saturated link or processor, or else 0.
    */
-  performance?: { missesBound: boolean; isPlotted: boolean; latencyLimit: number | null; queueLine: number } | null;
+  performance?: { missesBound: boolean; isPlotted: boolean; latencyLimit: number | null } | null;
 }
 // Where the data says null for "to the end of the run", reading it fills in the end.
 /** `links` lists the sender and the receiver of each cut link. */

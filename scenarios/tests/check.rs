@@ -335,7 +335,8 @@ fn a_picture_is_as_narrow_as_is_asked() {
     for width in ["30", "45", "60", "200"] {
         let output = check(&[&path, "--width", width]);
         let width: usize = width.parse().expect("a number");
-        let text: Vec<&str> = output.stdout.lines().skip(1).filter(|line| !line.starts_with("FAIL")).collect();
+        let mut text: Vec<&str> = output.stdout.lines().skip(1).collect();
+        assert!(text.pop().is_some_and(|verdict| verdict.starts_with("FAIL")), "the verdict is one line");
         assert!(text.iter().all(|line| line.chars().count() <= width), "{width}: {}", output.stdout);
         assert!(text.iter().any(|line| line.contains('╞')), "{}", output.stdout);
     }

@@ -131,6 +131,19 @@ fn a_quorum_with_useless_disks_links_or_processors_is_downtime_for_any_clients()
 }
 
 #[test]
+fn a_stalled_node_is_down_like_a_paused_one() {
+    for stop in ["slow-processor = { event = '3s', for = '200ms'", "pause = { for = '3s'"] {
+        let scenario = format!(
+            "protocol = 'ring'\nnodes = 3\nduration = '8s'\nseeds = '0..2'\nnetwork.delay = '500us'\n\
+             clients = {{ keys = 100, count = 20 }}\n\
+             fault = [{{ {stop}, node = ['n1', 'n2'], at = '2s' }} }}, {{ crash = {{ node = 'n1', at = '3s', for = '100ms' }} }}]"
+        );
+        let downtime = figure("stalled", &scenario, "downtime") / SECOND;
+        assert!((1.05..1.15).contains(&downtime), "{stop}: {downtime}");
+    }
+}
+
+#[test]
 fn neither_a_local_write_nor_a_futile_leader_ends_the_downtime() {
     for (protocol, fault, expected) in [
         ("partitioned-log", "hold = { from = 'all', to = 'all', at = '1s', for = '6s' }", 5.9..6.6),

@@ -326,7 +326,7 @@ impl Rules for NoSessionDedup {
 struct QueuesRetries;
 
 impl Rules for QueuesRetries {
-    fn ignores_queued_retry(&self) -> bool {
+    fn limits_request_queue(&self) -> bool {
         false
     }
 }

@@ -209,12 +209,12 @@ impl<S: Spec> Paxos<S> {
         match known {
             Known::New => {
                 let Role::Leader(leader) = &mut self.role else { return };
-                if id.attempt > 1 && leader.is_queued(id) && self.config.rules.ignores_queued_retry() {
+                if id.attempt > 1 && leader.is_queued(id) && self.config.rules.limits_request_queue() {
                     return;
                 }
                 let is_full = leader.waiting.len() >= MAX_QUEUED_WINDOWS * self.config.window;
                 let has_given_up = || leader.waiting.iter().any(|(queued, _)| queued.op.client == id.op.client);
-                if is_full && has_given_up() && self.config.rules.ignores_queued_retry() {
+                if is_full && has_given_up() && self.config.rules.limits_request_queue() {
                     return ctx.refuse(id);
                 }
                 leader.waiting.push_back((id, op));

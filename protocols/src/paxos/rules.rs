@@ -243,7 +243,7 @@ pub trait Rules: Debug + Sync {
     ///
     /// Otherwise retries lengthen the queue, which causes more retries, until no write completes
     /// before its client gives up.
-    fn ignores_queued_retry(&self) -> bool {
+    fn limits_request_queue(&self) -> bool {
         true
     }
 

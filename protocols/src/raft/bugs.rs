@@ -397,7 +397,7 @@ impl Rules for TornTailForRot {
 struct QueuesRetries;
 
 impl Rules for QueuesRetries {
-    fn ignores_queued_retry(&self) -> bool {
+    fn limits_request_queue(&self) -> bool {
         false
     }
 }

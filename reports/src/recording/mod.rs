@@ -43,7 +43,7 @@ pub(crate) use window::Omitted;
 
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::base::time::Instant;
-use shaketable_sim::check::Flood;
+use shaketable_sim::check::{Flood, MissedBound};
 use shaketable_sim::facts::view::Subject;
 use shaketable_sim::result::availability::Availability;
 use shaketable_sim::result::table::ResultCounts;
@@ -295,6 +295,8 @@ pub struct Violation {
     pub subject: Option<Subject>,
     /// The messages that overload the cluster.
     pub flood: Option<Flood>,
+    /// The bound that a figure has missed.
+    pub bound: Option<MissedBound>,
 }
 
 impl Recording {

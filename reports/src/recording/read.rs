@@ -303,6 +303,7 @@ impl Reader {
                 story: story.filter_map(Value::as_str).map(str::to_owned).collect(),
                 subject: of.get("subject").and_then(|subject| serde_json::from_value(subject.clone()).ok()),
                 flood: of.get("flood").and_then(|flood| serde_json::from_value(flood.clone()).ok()),
+                bound: of.get("bound").and_then(|bound| serde_json::from_value(bound.clone()).ok()),
             }
         });
         let list = |path: &str| line.pointer(path).and_then(Value::as_array).into_iter().flatten();

@@ -34,6 +34,7 @@ fn a_share_counts_the_seeds_that_meet_the_bound_on_their_own() {
 
     let missed = with("missed", &format!("failover <= 200ms in {}%", within * 100 / 40 + 20));
     assert_has(&text(&missed, "run s.toml --report=r.html --junit=j.xml", 1), &["MISSED", &sample]);
+    assert_has(&text(&missed, "run s.toml --details", 1), &["check liveness/share"]);
     let result = row(&missed, "run s.toml");
     assert_eq!(
         (&result["outcomes"]["passed"], &check(&result, "linearizability")["result"]),

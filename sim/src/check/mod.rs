@@ -87,4 +87,4 @@ pub mod set;
 pub mod unique;
 
 pub use property::{CheckKind, PropertyClass, PropertyId};
-pub use verdict::{Abort, CHECKS, Flood, Indecision, Verdict, Violation};
+pub use verdict::{Abort, CHECKS, Flood, Indecision, MissedBound, Verdict, Violation};

@@ -125,6 +125,18 @@ pub struct Violation {
     /// The messages that overload the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flood: Option<Flood>,
+    /// The bound that a figure has missed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bound: Option<Box<MissedBound>>,
+}
+
+/// A bound that a figure of a run has missed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, serde::Deserialize)]
+pub struct MissedBound {
+    /// The name of the figure, such as `p99`.
+    pub figure: String,
+    /// The limit, in the unit of the figure.
+    pub limit: u64,
 }
 
 /// The messages that fill the longest queue, or that multiply.
@@ -140,9 +152,19 @@ impl Violation {
     /// Creates a violation that was found at this time, with nothing but an explanation.
     pub fn new(check: CheckKind, property: impl Into<String>, at: Instant, story: Vec<String>) -> Violation {
         let property = property.into();
-        let (about, against) = (Vec::new(), Vec::new());
-        let class = check.class();
-        Violation { check, class, property, at, story, about, came: None, against, subject: None, flood: None }
+        Violation {
+            check,
+            class: check.class(),
+            property,
+            at,
+            story,
+            about: Vec::new(),
+            came: None,
+            against: Vec::new(),
+            subject: None,
+            flood: None,
+            bound: None,
+        }
     }
 
     /// Returns the violated property.

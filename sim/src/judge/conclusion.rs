@@ -38,7 +38,7 @@ impl Judge {
         }
         self.output.record(cluster.plan, results);
         if matches!(self.table().verdict(), Verdict::Violation(violation) if violation.class.is_about_time()) {
-            self.output.notes.extend(self.checks.collapse.describe(cluster));
+            self.output.overload = self.checks.collapse.describe(cluster);
             self.output.flood = self.output.flood.take().or(self.checks.collapse.flood());
         }
         self.ending.has_missed_requirement()

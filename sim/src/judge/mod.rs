@@ -153,6 +153,8 @@ impl Judge {
     pub(crate) fn verdict(&self) -> Verdict {
         let mut verdict = self.table().verdict();
         if let Verdict::Violation(violation) = &mut verdict {
+            let second = violation.story.len().min(1);
+            violation.story.splice(second..second, self.output.overload.iter().cloned());
             violation.story.extend_from_slice(&self.output.notes);
             violation.flood = self.output.flood.clone().filter(|_| violation.class.is_about_time());
             violation.story.extend(self.checks.audit.introduction(&violation.about));

@@ -52,6 +52,8 @@ pub(super) struct Output {
     requests: Vec<Request>,
     /// The lines that the explanation of the run's violation gains.
     pub(super) notes: Vec<String>,
+    /// The description of an overload. It explains the other lines, so it precedes them.
+    pub(super) overload: Vec<String>,
     /// The messages that overload the cluster, if they explain the violation.
     pub(super) flood: Option<Flood>,
     /// The invariants whose violations the protocol itself blames on a fault, with its explanation.

@@ -47,7 +47,8 @@ fn report() -> Blamed {
 #[test]
 fn the_probability_is_drawn_and_its_turns_are_told() {
     let text = blamed_text(&report(), Style::Plain);
-    assert!(text.lines().take(8).all(|line| line.chars().count() <= 80), "{text}");
+    let (plot, _) = text.split_once("\n\n").expect("a block follows the plot");
+    assert!(plot.lines().all(|line| line.chars().count() <= 80), "{text}");
     insta::assert_snapshot!(text);
 }
 

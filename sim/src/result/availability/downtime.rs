@@ -88,7 +88,8 @@ struct Declaration {
 #[derive(Clone, Debug)]
 pub(crate) struct Downtime {
     patience: Patience,
-    running: usize,
+    /// The nodes that are neither down, paused nor stalled, in ascending order.
+    running: Vec<NodeId>,
     declared: Declaration,
     /// Whether that follows from the voters of each key alone, so that no write can refute it.
     is_certain: bool,
@@ -152,7 +153,7 @@ impl Downtime {
     pub(super) fn new(timeout: Span) -> Downtime {
         Downtime {
             patience: Patience { timeout, explained: Span::ZERO },
-            running: 0,
+            running: Vec::new(),
             declared: Declaration::new(Unavailable::NONE, Instant::ZERO),
             is_certain: false,
             unserved: None,
@@ -164,7 +165,8 @@ impl Downtime {
 
     /// Takes the running nodes, and the keys that they declare to be unavailable.
     pub(crate) fn update(&mut self, running: &[NodeId], unavailable: Unavailable, is_certain: bool, now: Instant) {
-        (self.running, self.is_certain) = (running.len(), is_certain);
+        running.clone_into(&mut self.running);
+        self.is_certain = is_certain;
         self.stalls.iter_mut().chain(self.of_keys.values_mut()).for_each(|stall| stall.update(running, now));
         if unavailable != self.declared.unavailable {
             self.end_declared(unavailable, now);
@@ -225,16 +227,19 @@ impl Downtime {
         self.of_keys.clear();
     }
 
-    /// A request has reached a running node.
+    /// A request has reached a node. One that is stalled could have been avoided.
     #[inline]
     pub(super) fn on_request(&mut self, is_read: bool, key: Key, node: NodeId, is_retry: bool, now: Instant) {
         if self.declared.unavailable.lists(key) && !self.declared.is_refuted() {
             return;
         }
         self.unserved = Some((self.unserved.map_or(now, |(first, _)| first), now));
-        self.stalls[usize::from(is_read)].add(node, self.running, now);
+        if self.running.binary_search(&node).is_err() {
+            return;
+        }
+        self.stalls[usize::from(is_read)].add(node, self.running.len(), now);
         if is_retry || self.of_keys.contains_key(&(key, is_read)) {
-            self.of_keys.get_or_default((key, is_read)).add(node, self.running, now);
+            self.of_keys.get_or_default((key, is_read)).add(node, self.running.len(), now);
         }
     }
 
@@ -308,7 +313,7 @@ mod tests {
     /// Returns the downtime of two nodes with four keys, in units of 100 ms. Each word takes one:
     /// `w1` is a write that reaches n1 and `r1` its retry, `ok` its result, `other` that of another
     /// key, `down` the loss of the leader, `k1` that of one key's quorum, and `up` the end of both.
-    /// `late` is the timeout of another client, and `commit` a new entry.
+    /// `late` is the timeout of another client, `commit` a new entry, and `stall` stops n2.
     fn downtime(timeline: &str) -> u64 {
         let (mut downtime, nodes, key) = (Downtime::new(Span::millis(500)), [0, 1].map(NodeId::at), Key::at(0));
         let (mut now, mut invoked) = (Instant::ZERO, Instant::ZERO);
@@ -325,6 +330,7 @@ mod tests {
                 "down" => downtime.update(&nodes, Unavailable::All, false, now),
                 "k1" => downtime.update(&nodes, Unavailable::Keys(vec![key]), true, now),
                 "up" => downtime.update(&nodes, Unavailable::NONE, false, now),
+                "stall" => downtime.update(&nodes[..1], Unavailable::NONE, false, now),
                 "late" => downtime.on_timeout(ClientId::at(1), key),
                 "commit" => downtime.on_progress(),
                 _ => {}
@@ -342,6 +348,7 @@ mod tests {
             ("a lost leader without clients", "down . . up .", 3),
             ("a client that notices its return late", "down w1 r2 up . . . r1 ok", 3),
             ("a node that the client could have avoided", "w1 . . . . r1 . . ok", 0),
+            ("a stalled node that the client could have avoided", "stall w2 . . . . r1 ok", 0),
             ("a stall at all nodes", "w1 r2 . . ok", 4),
             ("a stall after which the client pauses", "w1 r2 . . . . . . . . . ok", 6),
             ("a quarter of the keys", "k1 w1 r2 . . . . . up", 2),

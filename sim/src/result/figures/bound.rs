@@ -4,7 +4,7 @@
 use super::{Ending, Figures, Measurement};
 use crate::base::id::Endpoint;
 use crate::base::time::{Instant, Span};
-use crate::check::{PropertyClass, PropertyId, Violation};
+use crate::check::{MissedBound, PropertyClass, PropertyId, Violation};
 use crate::plan::Plan;
 use crate::plan::bound::{Bound, Origin};
 use crate::plan::bound::{MAX_LATENCY, MAX_OUTAGE};
@@ -93,7 +93,8 @@ impl Bound {
             );
         }
         let PropertyId { check, name } = self.property();
-        Violation { class: PropertyClass::Bound, ..Violation::new(check, name, at, story) }
+        let bound = Some(Box::new(MissedBound { figure: self.figure.name.clone(), limit: self.limit }));
+        Violation { class: PropertyClass::Bound, bound, ..Violation::new(check, name, at, story) }
     }
 
     /// Returns the property that it belongs to.

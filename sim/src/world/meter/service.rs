@@ -50,7 +50,14 @@ impl Core<'_> {
         self.measure_response(node);
     }
 
-    /// Must follow each start, stop, pause and stall of a node, and each change of the faults.
+    /// Must follow the start and the end of an event that takes time, because a long one stalls.
+    pub(in crate::world) fn measure_stall(&mut self, node: NodeId) {
+        if self.machines[node.index()].last_busy > self.cluster().protocol_timeout() {
+            self.measure_availability();
+        }
+    }
+
+    /// Must follow each start, stop and pause of a node, and each change of the active faults.
     pub(in crate::world) fn measure_availability(&mut self) {
         if self.nodes.is_some() {
             self.with_nodes(|nodes, core| core.measure_availability_of(nodes));
