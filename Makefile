@@ -34,7 +34,7 @@ binary: ## Build target/release/shaketable.
 	cargo build --release -p shaketable
 
 reference: ## Generate docs/reference/generated from the declarations in the code.
-	RENEW_PAGE=1 cargo test --workspace --lib reference_page
+	RENEW_PAGE=1 cargo test --workspace --lib --test integration reference_page
 
 book: ## Build the manual in target/book, and check its links. Needs mdBook 0.5 or micromamba.
 	.ci/book

@@ -32,7 +32,7 @@ snapshots: binary ## Compare the digests and CPU time of the examples with and w
 	.ci/bench/snapshots.py 50
 	.ci/bench/snapshots.py --branches
 
-build-times: ## Compare the CPU time of three clean builds with the last release.
+build-times: ## Compare the CPU time of four clean builds with the last release.
 	.ci/bench/build_times.py bacbb29b
 
 slow-tests: ## List the tests of the first tier that take over 2 CPU seconds. Example: ONLY=hunt::

@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Measures the CPU time of three first builds, for HEAD and for another commit, and prints the ratios.
+"""Measures the CPU time of four first builds, for HEAD and for another commit, and prints the ratios.
 
 Both sides run at the same time with one job each, so that the machine's load affects them alike.
 """
@@ -10,20 +10,20 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from common import ROOT, VIOLATION, Error, run, run_script
+from common import ROOT, Error, run, run_script
 from timing import Process
 
 WORK = ROOT / "target/build-times"
 BUILD = ["cargo", "build", "--release", "--locked", "-p", "shaketable"]
 
 
-def timed(command: list[str], cwd: Path, log: Path, passes: tuple[int, ...] = (0,), **variables: str) -> float:
+def timed(command: list[str], cwd: Path, log: Path, **variables: str) -> float:
     """Runs Cargo with one job, and returns its CPU seconds."""
     env = {**os.environ, "CARGO_BUILD_JOBS": "1", "RUST_TEST_THREADS": "1", **variables}
     for shared in ("CARGO_TARGET_DIR", "SHAKETABLE_TESTED"):  # Each side uses only what it has built.
         env.pop(shared, None)
     with log.open("a") as output, Process(command, cwd=cwd, env=env, stdout=output, stderr=output) as process:
-        if process.wait() not in passes:
+        if process.wait() != 0:
             raise Error(f"`{' '.join(command)}` failed: see {log}")
         return process.cpu_seconds()
 
@@ -36,21 +36,27 @@ def release(checkout: Path, log: Path) -> float:
     return sum(map(float, times.read_text().split()))
 
 
+def first(checkout: Path, log: Path) -> float:
+    """The first command of the README."""
+    command = next(line for line in (checkout / "README.md").read_text().splitlines() if line.startswith("cargo run"))
+    return timed(command.split(), checkout, log)
+
+
 def new(checkout: Path, log: Path) -> float:
-    """The first run of the crate that `shaketable new` creates."""
+    """The first tests of the crate that `shaketable new` creates."""
     built, crate = checkout / "target/release/shaketable", checkout.with_suffix(".crate") / "first"
     if not built.exists():
         timed(BUILD, checkout, log)
     run(built, "new", crate, cwd=checkout)
-    return timed(["cargo", "run", "--", "replay", "scenarios/hasty.toml", "--seed", "0"], crate, log, (0, VIOLATION))
+    return timed(["cargo", "test"], crate, log)
 
 
 def test(checkout: Path, log: Path) -> float:
-    """The tests, with their build."""
+    """The tests, with the part of their build that earlier steps have left."""
     return timed(["cargo", "test", "--workspace", "--locked"], checkout, log)
 
 
-STEPS = {step.__name__: step for step in (release, new, test)}
+STEPS = {step.__name__: step for step in (first, test, release, new)}
 
 
 def main() -> None:

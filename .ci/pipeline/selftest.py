@@ -162,7 +162,7 @@ class PipelineTest(unittest.TestCase):
         self.assertEqual(self.executed(metrics="bash .ci/metrics"), BUILDS | readers | {"metrics"})
 
     def test_only_a_failed_build_keeps_a_real_step_from_running(self) -> None:
-        checks = {step.name: "false" for step in STEPS if step.name not in ("release", "first-run")}
+        checks = {step.name: "false" for step in STEPS if step.name not in ("release", "test-build")}
         self.assertEqual(self.executed(**checks), {step.name for step in STEPS})
         for index, step in enumerate(STEPS):
             self.assertLessEqual({*step.needs, *step.after}, {earlier.name for earlier in STEPS[:index]}, step.name)

@@ -6,7 +6,7 @@ MANUAL = ("docs/**/*.md", "docs/*.png", "*.md")
 TESTS = ("sim/tests/**", "protocols/tests/**", "reports/tests/**", "scenarios/tests/**", "scenarios/crates/*/tests/**")
 # Neither the built-in protocols nor a crate without the feature `programs` run this code.
 SUPERVISOR = ("scenarios/crates/guest/src/**", "scenarios/crates/guest/README.md", "scenarios/crates/containers/src/**")
-PROGRAMS = (*SUPERVISOR, "scenarios/src/programs/**", "docs/examples/programs/**")
+PROGRAMS = (*SUPERVISOR, "scenarios/crates/programs/src/**", "docs/examples/programs/**")
 
 # The files that only one step executes. Linters and the first tier, which checks their style, read them all.
 OWN_FILES = {
@@ -57,7 +57,7 @@ RELEASE_TESTS = ("acceptance", "debug-digests", "nightly", "samples", "verdicts"
 
 STEPS = [
     Step("release", f"cargo {RELEASE}; install -D target/release/shaketable {BINARY}"),
-    Step("first-run", f"cargo run -- run {PARTITIONS} --seeds 0..4", as_user=True),
+    Step("first-run", f"cargo run --bin shaketable-lite -- run {PARTITIONS} --seeds 0..4", as_user=True),
     Step("tier-2-build", f"{SHARED_BUILD} '{RELEASE}' '{ACCEPTANCE} --no-run'", needs=("release",)),
     Step("test-build", f"{SHARED_BUILD} build 'test --workspace --no-run'", after=("first-run",), as_user=True),
     Step("tests", "cargo test --workspace", after=("test-build",), inputs=EVERYTHING, has_timeouts=True, as_user=True),
@@ -82,8 +82,8 @@ STEPS = [
         "debug-digests",
         "SHAKETABLE_TESTED=$PWD/target/debug/shaketable make acceptance ONLY=digests_are_as_recorded |"
         " awk '1; / 1 passed/ { ran = 1 } END { exit !ran }'",
-        needs=("first-run",),
-        after=("tier-2-build", "test-build"),
+        needs=("test-build",),
+        after=("tier-2-build",),
         inputs=everything_except(*MANUAL),
     ),
     # In the build directory of the tests, it would make them wait for its lock.

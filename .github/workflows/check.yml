@@ -41,7 +41,7 @@ jobs:
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       - if: runner.os == 'Linux'
         run: sudo apparmor_parser --replace docs/examples/shaketable.apparmor
-      - run: cargo run -- run scenarios/{paxos,raft,ring}/partitions.toml --seeds 0..4
+      - run: cargo run --bin shaketable-lite -- run scenarios/{paxos,raft,ring}/partitions.toml --seeds 0..4
       # With `CI` set, the tests of programs fail on a host that cannot run them.
       - run: |
           [ "$(uname -sm)" = "Linux x86_64" ] || unset CI

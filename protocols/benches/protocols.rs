@@ -3,7 +3,7 @@
 use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use shaketable_protocols::all;
+use shaketable_all_protocols::all;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::Verdict;
 use shaketable_sim::param::{Args, Value};

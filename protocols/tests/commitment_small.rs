@@ -1,8 +1,8 @@
 //! Bounded model checking of atomic commitment: two-phase commit holds in every state, and
 //! three-phase commit splits as soon as a node is taken for down that is up.
 
-use shaketable_protocols::commitment::config::Config;
-use shaketable_protocols::commitment::small::{Small, explore_small};
+use shaketable_all_protocols::commitment::config::Config;
+use shaketable_all_protocols::commitment::small::{Small, explore_small};
 use shaketable_sim::base::time::Span;
 use shaketable_sim::explore::{Budget, Limits, Outcome};
 

@@ -1,7 +1,7 @@
 //! Dynamo in the simulated world: it keeps its guarantees under its fault model, with any quorums,
 //! placement and versions.
 
-use shaketable_protocols::dynamo;
+use shaketable_all_protocols::dynamo;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::check::Verdict;

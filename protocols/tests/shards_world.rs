@@ -1,9 +1,9 @@
 //! Several Raft groups in one node: with a single group, clients see exactly what they see of plain
 //! Raft, seed by seed.
 
+use shaketable_all_protocols::shards;
 #[allow(dead_code)] // Other tests use the rest.
 use shaketable_protocols::raft;
-use shaketable_protocols::shards;
 use shaketable_sim::base::time::Ppm;
 use shaketable_sim::check::Verdict;
 use shaketable_sim::param::Value;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_protocols::all;
+use shaketable_all_protocols::all;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::Verdict;

@@ -1,8 +1,8 @@
 //! Bounded model checking of the Synod: the correct protocol holds in every state, and planted bugs
 //! are found with the shortest history that shows them.
 
-use shaketable_protocols::synod;
-use shaketable_protocols::synod::small::{Small, explore_small};
+use shaketable_all_protocols::synod;
+use shaketable_all_protocols::synod::small::{Small, explore_small};
 use shaketable_sim::explore::{Budget, Limits, Outcome};
 use shaketable_sim::protocol::Bug;
 

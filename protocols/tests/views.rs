@@ -57,7 +57,7 @@ fn add_faults(protocol: &ProtocolType, config: &Args, plan: &mut Plan) {
 fn the_recorded_data_of_every_protocol_equals_a_fresh_view_sampled() {
     Probe { before_event: |_| None, inspection, scope: || Scope::All, take_logs: Vec::new, describe_panic: |_| None }
         .install();
-    for protocol in &*shaketable_protocols::all().leak() {
+    for protocol in &*shaketable_all_protocols::all().leak() {
         let mut defaults = Args::defaults(protocol.params);
         if protocol.name == "ring" {
             // Only a ring that names its members can change them.

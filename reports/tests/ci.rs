@@ -3,18 +3,23 @@
 use std::collections::BTreeSet;
 
 use insta::assert_snapshot;
-use roxmltree::{Document as XmlDocument, Node, ParsingOptions};
-use shaketable_reports::{
-    About, Case, Check, Checklist, Ci, CutShort, Examined, Example, Expects, Faithful, Found, Fresh, Nondeterminism,
-    Notice, Outcome, Pace, Past, Property, Regressions, Replayed, Seeds, Side, Sought, SplitPoint, Stage, Style,
-    Tested, Unmet, ci_github,
-};
+use roxmltree::{Document as XmlDocument, ParsingOptions};
+use shaketable_reports::documents::Document;
+use shaketable_reports::documents::Pace;
+use shaketable_reports::junit::ci_junit;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::PropertyId;
 use shaketable_sim::check::Verdict;
 use shaketable_sim::result::Coverage;
 use shaketable_sim::result::reason::{Reason, ReasonKind};
 use shaketable_sim::result::table::RunResult;
+use shaketable_text::{
+    About, Case, Check, Checklist, Ci, CutShort, Examined, Example, Expects, Faithful, Found, Fresh, Nondeterminism,
+    Notice, Outcome, Past, Property, Regressions, Replayed, Seeds, Side, Sought, SplitPoint, Stage, Style, Tested,
+    Unmet, ci_github,
+};
+
+use crate::junit_schema::judged;
 
 fn tested(name: &str) -> Tested {
     let coverage = Coverage { completed_ops: 900, events: 48_123, faults: 8, faults_acted: 7, ..Coverage::default() };
@@ -165,61 +170,26 @@ fn cut_short() -> Ci {
     Ci { fresh: None, cut_short: Some(CutShort::Time), ..ci }
 }
 
-fn number(node: &Node<'_, '_>, name: &str) -> usize {
-    node.attribute(name).and_then(|text| text.parse().ok()).unwrap_or_else(|| panic!("no {name} in {node:?}"))
+fn junit(ci: &Ci) -> String {
+    ci_junit(&Checklist::default(), ci)
 }
 
-/// Asserts the rules of JUnit's schema, and returns the names of the test cases by their results.
-fn judged(xml: &str) -> BTreeSet<(String, String, String)> {
-    let document = XmlDocument::parse(xml).unwrap_or_else(|wrong| panic!("{wrong} in {xml}"));
-    let root = document.root_element();
-    assert_eq!(root.tag_name().name(), "testsuites");
-    let (mut all, mut totals) = (BTreeSet::new(), [0; 4]);
-    for suite in root.children().filter(Node::is_element) {
-        assert_eq!(suite.tag_name().name(), "testsuite");
-        let mut counts = [0; 4];
-        for child in suite.children().filter(Node::is_element) {
-            if child.tag_name().name() == "properties" {
-                let named = |property: &Node<'_, '_>| property.has_attribute("name") && property.has_attribute("value");
-                assert!(child.children().filter(Node::is_element).all(|property| named(&property)));
-                continue;
-            }
-            assert_eq!(child.tag_name().name(), "testcase");
-            assert!(child.has_attribute("classname"), "{child:?}");
-            let ends: Vec<_> = child.children().filter(Node::is_element).collect();
-            assert!(ends.len() <= 1, "a test ends in one way");
-            let end = ends.first().map_or("held", |end| end.tag_name().name());
-            let place = ["held", "failure", "error", "skipped"].iter().position(|known| *known == end);
-            counts[place.unwrap_or_else(|| panic!("{end} is no end of a test"))] += 1;
-            if let Some(end) = ends.first() {
-                let message = end.attribute("message").unwrap_or_default();
-                assert!(!message.is_empty() && !message.contains('\n'), "{message:?} is no message");
-            }
-            let name = |node: &Node<'_, '_>| node.attribute("name").expect("a name").to_owned();
-            assert!(all.insert((name(&suite), name(&child), end.to_owned())), "two tests of one name in {xml}");
-        }
-        let told = ["failures", "errors", "skipped"].map(|name| number(&suite, name));
-        assert_eq!((told.as_slice(), number(&suite, "tests")), (&counts[1..], counts.iter().sum()));
-        counts.iter().zip(&mut totals).for_each(|(count, total)| *total += count);
-    }
-    assert_eq!(number(&root, "tests"), totals.iter().sum::<usize>());
-    assert_eq!([number(&root, "failures"), number(&root, "errors")], [totals[1], totals[2]]);
-    all
+fn markdown(ci: &Ci) -> String {
+    Document::of_ci(ci, &Checklist::default(), None).markdown()
 }
 
 fn ends(ci: &Ci, end: &str) -> Vec<String> {
-    let all = judged(&Checklist::default().ci_junit(ci));
+    let all = judged(&junit(ci));
     all.into_iter().filter(|(.., how)| how == end).map(|(suite, name, _)| format!("{suite}: {name}")).collect()
 }
 
 #[test]
 fn junit_has_a_test_for_each_property_and_all_hold() {
-    let all = judged(&Checklist::default().ci_junit(&good()));
+    let all = judged(&junit(&good()));
     assert_eq!(all.len(), 7 + 2 + 1 + 7, "{all:?}");
     assert!(all.iter().all(|(.., end)| end == "held"), "{all:?}");
     assert!(all.iter().any(|(suite, ..)| suite == "scenarios/raft/crashes.toml (fresh seeds)"), "{all:?}");
-    let next = Checklist::default()
-        .ci_junit(&Ci { fresh: good().fresh.map(|fresh| Fresh { from: "4567def".to_owned(), ..fresh }), ..good() });
+    let next = junit(&Ci { fresh: good().fresh.map(|fresh| Fresh { from: "4567def".to_owned(), ..fresh }), ..good() });
     assert_eq!(judged(&next), all, "the next commit has the same tests");
     assert!(next.matches("4567def").count() == 1 && next.contains(r#"name="fresh-from" value="4567def""#), "{next}");
 }
@@ -246,9 +216,9 @@ fn whatever_is_in_a_story_the_xml_is_well_formed_and_says_it() {
     let mut ci = bad();
     let story = &mut ci.own[1].tested.violations[0].example.story;
     *story = vec!["100% wrong:\u{1b}[31m <n2> & \"n5\"\u{0}\u{7}]]>\u{ffff}".to_owned()];
-    let page = ci.document(&Checklist::default(), None).markdown();
+    let page = markdown(&ci);
     assert!(!page.chars().any(|letter| letter.is_control() && letter != '\n'), "a control character is left");
-    let xml = Checklist::default().ci_junit(&ci);
+    let xml = junit(&ci);
     assert!(!xml.chars().any(|letter| letter.is_control() && letter != '\n'), "a control character is left");
     let document = XmlDocument::parse(&xml).expect("it is well formed");
     let failures: Vec<String> = document
@@ -331,11 +301,11 @@ fn a_story_gives_the_runner_no_command() {
 
 #[test]
 fn the_summary_of_a_job_is_a_page_of_markdown() {
-    assert_snapshot!(good().document(&Checklist::default(), None).markdown());
+    assert_snapshot!(markdown(&good()));
     let pace = Pace { elapsed: Span::secs(90), threads: 4 };
-    assert_snapshot!(bad().document(&Checklist::default(), Some(pace)).markdown());
-    assert_snapshot!(cut_short().document(&Checklist::default(), None).markdown());
-    let page = huge().document(&Checklist::default(), None).markdown();
+    assert_snapshot!(Document::of_ci(&bad(), &Checklist::default(), Some(pace)).markdown());
+    assert_snapshot!(markdown(&cut_short()));
+    let page = markdown(&huge());
     assert!(page.len() < 1_000_000, "{}", page.len());
     assert!(page.contains("\n20 more not shown.\n"));
 }
@@ -356,7 +326,7 @@ fn the_page_of_a_job_is_well_formed_and_says_what_the_markdown_says() {
     story.story = vec!["</pre><script>alert(1)</script> \u{1b}[31m & \"quoted\"".to_owned()];
     story.page = Some("shaketable-out/crashes-17.html".to_owned());
     for ci in [good(), bad(), cut_short(), huge(), hostile] {
-        let document = ci.document(&Checklist::default(), None);
+        let document = Document::of_ci(&ci, &Checklist::default(), None);
         let (page, markdown) = (document.html(|page| Some(format!("../{page}"))), document.markdown());
         let options = ParsingOptions { allow_dtd: true, ..ParsingOptions::default() };
         let read = XmlDocument::parse_with_options(&page, options).expect("it is well formed");
@@ -392,11 +362,7 @@ fn fences_are_longer_than_those_in_what_they_hold() {
         outcome: Outcome::Violated,
         ..tested("a")
     })];
-    assert!(
-        ci.document(&Checklist::default(), None).markdown().contains("\n`````text\n"),
-        "{}",
-        ci.document(&Checklist::default(), None).markdown()
-    );
+    assert!(markdown(&ci).contains("\n`````text\n"), "{}", markdown(&ci));
 }
 
 #[test]

@@ -2,12 +2,14 @@
 
 use insta::assert_snapshot;
 use serde_json::Value;
-use shaketable_reports::{
-    Checklist, Example, Found, Nondeterminism, Notice, Outcome, Pace, Seeds, Side, Sought, SplitPoint, Style, Summary,
-    Tested, Unmet,
-};
+use shaketable_reports::documents::Document;
+use shaketable_reports::documents::Pace;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::result::Coverage;
+use shaketable_text::{
+    Checklist, Example, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, SplitPoint, Style, Summary,
+    Tested, Unmet,
+};
 
 fn summary(scenarios: Vec<Tested>) -> Summary {
     Summary { version: "0.1.0".to_owned(), scenarios, interrupted: false }
@@ -326,8 +328,12 @@ fn a_sweep_in_full_says_what_went_wrong_first() {
             ..tested("raft/partitions", 200)
         },
     ];
-    let document =
-        summary(all).document(&Checklist::default(), Some(Pace { elapsed: Span::secs(20), threads: 2 }), None);
+    let document = Document::of_sweep(
+        &summary(all),
+        &Checklist::default(),
+        Some(Pace { elapsed: Span::secs(20), threads: 2 }),
+        None,
+    );
     let markdown = document.markdown();
     assert_snapshot!(markdown);
     assert!(markdown.find("raft/local-reads") < markdown.find("raft/forgets-vote"), "who got away comes first");
@@ -343,7 +349,7 @@ fn of_a_planted_bug_that_had_no_turn_nothing_is_claimed() {
         ..tested("negative/local-reads", 1)
     };
     let cut_short = Summary { interrupted: true, ..summary(vec![idle]) };
-    let markdown = cut_short.document(&Checklist::default(), None, None).markdown();
+    let markdown = Document::of_sweep(&cut_short, &Checklist::default(), None, None).markdown();
     assert!(markdown.contains("| not yet, after 0 of 40 |") && markdown.contains("| not run |"), "{markdown}");
     assert!(!markdown.contains("| passed |"), "{markdown}");
 }

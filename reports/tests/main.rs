@@ -2,5 +2,6 @@
 
 mod ci;
 mod golden;
+mod junit_schema;
 mod regress;
 mod replay;

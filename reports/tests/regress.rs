@@ -1,13 +1,13 @@
 //! The report of saved cases, and its exit status.
 
 use insta::assert_snapshot;
-use shaketable_reports::{
-    Case, Checklist, Expects, Faithful, Kept, Matches, Past, Regressions, Replayed, Share, Style, kept_json, kept_text,
-    regressions_json,
-};
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::CheckKind;
 use shaketable_sim::check::{Verdict, Violation};
+use shaketable_text::{
+    Case, Checklist, Expects, Faithful, Kept, Matches, Past, Regressions, Replayed, Share, Style, kept_json, kept_text,
+    regressions_json,
+};
 
 fn fails(property: &str) -> Verdict {
     let story = vec!["n4 became leader of term 7, too.".to_owned()];

@@ -1,14 +1,14 @@
 //! The report of a replay, and its exit status.
 
 use insta::assert_snapshot;
-use shaketable_reports::{
-    Bar, Expects, Faithful, Judgement, Left, Matches, Part, Past, ReplayReport, Replayed, RunSummary, Share, Split,
-    SplitPoint, Style,
-};
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::CheckKind;
 use shaketable_sim::check::{Verdict, Violation};
 use shaketable_sim::result::Checkpoint;
+use shaketable_text::{
+    Bar, Expects, Faithful, Judgement, Left, Matches, Part, Past, ReplayReport, Replayed, RunSummary, Share, Split,
+    SplitPoint, Style,
+};
 
 fn report(replay: &Replayed) -> String {
     let report = ReplayReport {

@@ -1,5 +1,5 @@
 "use strict";
-// The figure of a violation: frames of the disputed data. `reports/src/cause/figure.rs` decides its contents.
+// The figure of a violation: frames of the disputed data. `reports/text/src/cause/figure.rs` decides its contents.
 
 const CELL_HEIGHT = 20;
 const ROW_HEIGHT = 23;

@@ -1,6 +1,6 @@
 "use strict";
 // The wrong rows of a race, and the statements of its two requests side by side.
-// `scenarios/src/programs/explain/races/story.rs` writes the lines. Any other line stays text, as do those of older traces.
+// `scenarios/crates/programs/src/explain/races/story.rs` writes the lines. Any other line stays text, as do those of older traces.
 
 const RACE_ROW = /^ {2}([+-])(\d+) (.+?): (.*?)(?: │ (.*))?$/;
 const RACE_STATEMENT = /^ {2}(first|second|one|other) +│ (?:\[([a-z, ]+)\] )?(.*)$/;

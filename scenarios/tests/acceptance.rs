@@ -14,7 +14,7 @@ mod gallery;
 mod generated;
 mod hunt;
 mod json;
-#[path = "../src/testing/json_schema.rs"]
+#[path = "../crates/core/src/testing/json_schema.rs"]
 mod json_schema;
 mod levels;
 mod literature;

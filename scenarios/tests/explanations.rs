@@ -94,13 +94,13 @@ fn literals_after(marker: &str, directory: &str, ending: &str) -> Vec<String> {
 #[test]
 fn explain_knows_every_signature_gap_and_pattern() {
     let mut names = BTreeSet::from(["linearizability/read", "isolation/G2-item", "clock-stall"].map(str::to_owned));
-    let patterns = "scenarios/src/scenario/auto/programs/patterns";
-    names.extend(literals_after("RemarkClass::Gap,", "scenarios/src", ".rs"));
+    let patterns = "scenarios/crates/core/src/scenario/auto/programs/patterns";
+    names.extend(literals_after("RemarkClass::Gap,", "scenarios/crates", ".rs"));
     names.extend(literals_after("RemarkClass::Gap,", "sim/src", ".rs"));
-    names.extend(literals_after("decisive_gap(", "scenarios/src", ".rs"));
-    names.extend(literals_after("list_gap((", "scenarios/src", ".rs"));
-    names.extend(literals_after("kind:", "reports/src/results/evidence", ".rs"));
-    for (directory, ending) in [("sim/src", "/remark.rs"), ("reports/src/results/evidence", ".rs")] {
+    names.extend(literals_after("decisive_gap(", "scenarios/crates", ".rs"));
+    names.extend(literals_after("list_gap((", "scenarios/crates", ".rs"));
+    names.extend(literals_after("kind:", "reports/text/src/results/evidence", ".rs"));
+    for (directory, ending) in [("sim/src", "/remark.rs"), ("reports/text/src/results/evidence", ".rs")] {
         names.extend(
             literals_after(": &str =", directory, ending)
                 .into_iter()

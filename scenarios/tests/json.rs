@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::common::{command, file, folder, shaketable};
 
-const STALE: &str = include_str!("../src/commands/demo.txt");
+const STALE: &str = include_str!("../crates/commands/src/commands/demo.txt");
 
 /// Returns the visible subcommands in a help text.
 fn subcommands(help: &str) -> Vec<&str> {

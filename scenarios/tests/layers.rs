@@ -1,5 +1,4 @@
-//! The modules of the simulator, of the command-line crate, of its `programs` and of the supervisor
-//! form layers, and import only from lower ones.
+//! The crates, and the modules of the larger ones, form layers. They import only from lower ones.
 #![allow(clippy::disallowed_methods)] // It reads the sources.
 
 use std::fs;
@@ -7,29 +6,40 @@ use std::path::{Path, PathBuf};
 
 use crate::readable::{names, sources};
 
-/// The modules of `src`, from top to bottom. `docs/internals/architecture.md` describes them.
-const LAYERS: &[&str] = &[
-    "main",
+/// The modules of the core crate, from top to bottom. `docs/internals/architecture.md` describes them.
+const CORE_LAYERS: &[&str] = &[
     "lib",
     "current",
-    "shipped",
     "program",
-    "commands",
-    "cli",
+    "harness",
+    "registry",
     "ci",
-    "triage",
-    "search",
     "cases",
     "sweep",
     "trace",
     "execution",
     "scenario",
     "stored",
-    "programs",
     "runtime",
     "input",
     "debug",
     "guard",
+    "output",
+];
+
+/// The modules of the crate of the commands, from top to bottom.
+const COMMAND_LAYERS: &[&str] = &[
+    "lib",
+    "entry",
+    "commands",
+    "cli",
+    "triage",
+    "search",
+    "regressions",
+    "describe",
+    "shards",
+    "stored",
+    "input",
     "output",
 ];
 
@@ -39,9 +49,11 @@ const SIMULATOR_LAYERS: &[&str] = &[
     "param", "check", "facts", "spec", "base",
 ];
 
-/// The subsystems of `programs`, from top to bottom. Its `mod.rs` describes them.
-const PROGRAM_LAYERS: &[&str] =
-    &["prepare", "runtime", "explain", "workload", "startup", "machine", "load", "spec", "keys"];
+/// The subsystems of the crate of programs, from top to bottom. Its `lib.rs` describes them.
+const PROGRAM_LAYERS: &[&str] = &[
+    "lib", "commands", "backend", "implied", "compose", "prepare", "runtime", "explain", "workload", "startup",
+    "machine", "load", "spec",
+];
 
 /// The subsystems of the supervisor, from top to bottom. Its `mod.rs` describes them.
 const SUBSYSTEMS: &[&str] = &[
@@ -68,9 +80,10 @@ struct Layers {
     order: &'static [&'static str],
 }
 
-const PROGRAM: Layers = Layers { directory: "src", prefix: "crate::", order: LAYERS };
+const CORE: Layers = Layers { directory: "crates/core/src", prefix: "crate::", order: CORE_LAYERS };
+const COMMANDS: Layers = Layers { directory: "crates/commands/src", prefix: "crate::", order: COMMAND_LAYERS };
 const SIMULATOR: Layers = Layers { directory: "../sim/src", prefix: "crate::", order: SIMULATOR_LAYERS };
-const PROGRAMS: Layers = Layers { directory: "src/programs", prefix: "crate::programs::", order: PROGRAM_LAYERS };
+const PROGRAMS: Layers = Layers { directory: "crates/programs/src", prefix: "crate::", order: PROGRAM_LAYERS };
 const SUPERVISOR: Layers = Layers { directory: "crates/guest/src/linux", prefix: "crate::linux::", order: SUBSYSTEMS };
 
 /// Returns the path at the start of a text, with its group in braces if it has one.
@@ -108,7 +121,11 @@ fn upward_imports(layers: &Layers, file: &Path, text: &str) -> Vec<String> {
 
 /// Returns the modules that a file declares only for tests, as paths without an extension.
 fn test_modules(file: &Path, text: &str) -> Vec<PathBuf> {
-    let names = text.split("#[cfg(test)]\nmod ").skip(1).filter_map(|rest| rest.lines().next()?.strip_suffix(';'));
+    let declarations = text.split("#[cfg(test)]\n").chain(text.split("#[cfg(all(test, ").skip(1)).skip(1);
+    let names = declarations.filter_map(|rest| {
+        let line = rest.lines().find(|line| !line.starts_with("#[") && !line.ends_with(")]"))?;
+        line.strip_prefix("mod ")?.strip_suffix(';')
+    });
     names.map(|name| file.with_file_name(name)).collect()
 }
 
@@ -127,7 +144,7 @@ fn files_of(layers: &Layers) -> Vec<(PathBuf, String)> {
 
 #[test]
 fn no_import_points_upwards() {
-    for layers in [SIMULATOR, PROGRAM, PROGRAMS, SUPERVISOR] {
+    for layers in [SIMULATOR, CORE, COMMANDS, PROGRAMS, SUPERVISOR] {
         let files = files_of(&layers);
         let found = files.iter().map(|(file, text)| (file, upward_imports(&layers, file, text)));
         let found: Vec<_> = found.filter(|(_, layers)| !layers.is_empty()).collect();
@@ -149,7 +166,7 @@ fn the_judge_knows_no_engine_and_no_protocol() {
 
 #[test]
 fn only_a_control_run_excuses() {
-    let files = [SIMULATOR, PROGRAM].into_iter().flat_map(|layers| files_of(&layers));
+    let files = [SIMULATOR, CORE, COMMANDS, PROGRAMS].into_iter().flat_map(|layers| files_of(&layers));
     let excusing = Vec::from_iter(files.filter(|(_, text)| text.contains("table.excuse(")).map(|(file, _)| file));
     assert_eq!(excusing, [Path::new("world/control_run.rs")]);
 }
@@ -160,7 +177,7 @@ fn each_crate_depends_only_on_those_that_the_architecture_lists() {
     let page = fs::read_to_string(root.join("docs/internals/architecture.md")).expect("text");
     let rows = Vec::from_iter(page.lines().filter(|line| line.starts_with("| `") && line.contains("/` |")));
     assert!(rows.len() >= 10);
-    for row in rows.into_iter().filter(|row| !row.contains("all others")) {
+    for row in rows {
         let cells = Vec::from_iter(row.split('|').map(str::trim));
         let manifest = fs::read_to_string(root.join(cells[1].trim_matches('`')).join("Cargo.toml")).expect("a crate");
         let tables = manifest.split("\n[").filter(|table| table.contains("dependencies]") && !table.contains("dev-"));
@@ -177,12 +194,12 @@ fn each_crate_depends_only_on_those_that_the_architecture_lists() {
 fn the_architecture_lists_the_layers_in_their_order() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/internals/architecture.md");
     let page = fs::read_to_string(page).expect("text");
-    for (first, order) in [("adapters ", SIMULATOR_LAYERS), ("shipped, ", LAYERS)] {
+    for (first, order) in [("adapters ", SIMULATOR_LAYERS), ("program, ", CORE_LAYERS), ("entry ", COMMAND_LAYERS)] {
         let block = page.split("```text\n").find(|block| block.starts_with(first)).expect("a list of layers");
         let lines = block.lines().take_while(|line| *line != "```");
         let listed = Vec::from_iter(lines.flat_map(|line| line.split("  ").next().unwrap_or_default().split(", ")));
         assert_eq!(listed, order[order.len() - listed.len()..]);
-        assert!(order[..order.len() - listed.len()].iter().all(|layer| ["main", "lib", "current"].contains(layer)));
+        assert!(order[..order.len() - listed.len()].iter().all(|layer| ["lib", "current"].contains(layer)));
     }
 }
 
@@ -198,21 +215,21 @@ fn only_one_subsystem_knows_the_instruction_set() {
 fn each_form_of_an_upward_import_is_detected() {
     let cases: [(&str, &str, &[&str]); 8] = [
         ("sweep/tally.rs", "use crate::cases::replay::compare;", &["cases"]),
-        ("sweep/tally.rs", "use crate::{guard, search::{hunt, shrink::edit}};", &["search", "search"]),
-        ("sweep/tally.rs", "fn f() { crate::commands::fresh(1) }", &["commands"]),
+        ("sweep/tally.rs", "use crate::{guard, cases::{replay, regress::read}};", &["cases", "cases"]),
+        ("sweep/tally.rs", "fn f() { crate::harness::test(1) }", &["harness"]),
         ("sweep/tally.rs", "use super::super::ci;", &["ci"]),
-        ("sweep/mod.rs", "#[cfg(test)]\nmod tests;\nuse super::cli::Look;", &["cli"]),
+        ("sweep/mod.rs", "#[cfg(test)]\nmod tests;\nuse super::ci::Options;", &["ci"]),
         ("guard.rs", "use crate::Program;", &["Program"]),
         ("sweep/tally.rs", "use super::counts;\nuse crate::scenario::Scenario;\n/// [crate::cases]", &[]),
         ("sweep/tally.rs", "#[cfg(test)]\nmod tests {\n    use crate::cases;\n}", &[]),
     ];
     for (file, text, expected) in cases {
-        assert_eq!(upward_imports(&PROGRAM, Path::new(file), text), expected, "{text}");
+        assert_eq!(upward_imports(&CORE, Path::new(file), text), expected, "{text}");
     }
     assert_eq!(upward_imports(&SIMULATOR, Path::new("node/ctx.rs"), "use crate::world::Watch;"), ["world"]);
     let imports = "use crate::linux::kernel::Kernel;\nuse crate::model::file::File;";
     assert_eq!(upward_imports(&SUPERVISOR, Path::new("state/task.rs"), imports), ["kernel"]);
     // A re-export at the root would hide the subsystem that an item comes from.
-    let imports = "use crate::programs::printable;\nuse super::super::machine::config::Config;";
+    let imports = "use crate::printable;\nuse super::super::machine::config::Config;";
     assert_eq!(upward_imports(&PROGRAMS, Path::new("load/binds.rs"), imports), ["printable", "machine"]);
 }

@@ -13,6 +13,7 @@ mod ranges;
 mod readable;
 mod recipes;
 mod recorded;
+mod reference;
 mod ring;
 mod rules;
 #[path = "../../sim/tests/scale.rs"]

@@ -22,10 +22,9 @@ fn a_new_crate_is_called_what_it_was_to_be_called() {
     assert_eq!(code, Some(0), "{told}");
     assert!(told.contains("cd my-store"), "{told}");
     let read = |file: &str| fs::read_to_string(folder.join("my-store").join(file)).expect("it is there");
-    assert!(
-        read("Cargo.toml").contains("name = \"my-store\"") && read("Cargo.toml").contains("default-features = false")
-    );
-    assert!(read("src/main.rs").contains("my_store::program().main()"));
+    assert!(read("Cargo.toml").contains("name = \"my-store\"") && read("Cargo.toml").contains("shaketable-test"));
+    assert!(read("cli/Cargo.toml").contains("default-features = false"));
+    assert!(read("cli/main.rs").contains("my_store::program()"));
     assert!(read("scenarios/hasty.toml").contains("protocol = \"my-store/hasty\""));
     assert!(read("server/Cargo.toml").contains("package = \"shaketable-server\""));
     assert!(!read("Cargo.toml").contains("server"), "a simulation compiles none of it");
@@ -33,6 +32,7 @@ fn a_new_crate_is_called_what_it_was_to_be_called() {
         "Cargo.toml",
         "README.md",
         "src/lib.rs",
+        "cli/Cargo.toml",
         "server/Cargo.toml",
         "server/src/server.rs",
         "server/src/client.rs",
@@ -95,7 +95,7 @@ fn all_code_on_the_page_about_own_protocols_is_that_of_crates_that_are_tested() 
     let more = [
         "docs/examples/vault/tests/scenarios.rs",
         "docs/examples/programs/tokio/tests/simulated.rs",
-        "scenarios/src/commands/new/node.txt",
+        "scenarios/crates/commands/src/commands/new/node.txt",
     ]
     .map(|file| root.join(file));
     let files = files.map(|file| file.expect("a file").path()).chain(more);

@@ -92,6 +92,23 @@ fn the_explanation_of_a_collapse_names_its_loop() {
 }
 
 #[test]
+#[ignore = "nightly"]
+fn the_heartbeats_after_a_flood_of_batches_are_not_blamed_for_it() {
+    let source = include_str!("../../protocols/src/raft/leader.rs");
+    let heartbeat = source.lines().position(|line| line.contains("fn send_heartbeat")).unwrap() + 1;
+    let scenario = "protocol = 'raft/ignores-backlog'\nnodes = 5\nduration = '10s'\nseeds = '0..1'\n\
+                    network = { delay = '1ms', bandwidth = '10Mbit/s' }\n\
+                    clients = { rate = 35, keys = 20, value-size = '8kB' }\n\
+                    fault = [{ crash = { node = 'leader', at = '2s', for = '2s' } }]";
+    let folder = folder("overload-line");
+    let (path, out) = (file(&folder, "a.toml", scenario), folder.join("out"));
+    let output = shaketable(&["run", &path, "--out", out.to_str().expect("text")]).stdout;
+    let line: usize =
+        output.rsplit("raft/leader.rs:").next().unwrap().split_whitespace().next().unwrap().parse().unwrap();
+    assert!(line < heartbeat && output.contains("crash n"), "{output}");
+}
+
+#[test]
 fn requests_that_are_expensive_to_read_cause_no_collapse() {
     for protocol in ["raft", "paxos", "shards"] {
         let scenario = format!(
@@ -160,4 +177,16 @@ fn the_comparisons_of_a_ring_with_many_keys_leave_its_links_to_the_clients() {
                     clients = { keys = 1000, preload = true }";
     let rate = figure(scenario, "ops/s") / 1_000.0;
     assert!(rate > 70.0, "{rate}");
+}
+
+#[test]
+fn the_answers_to_the_retries_of_an_agent_do_not_keep_a_link_saturated() {
+    let scenario = "protocol = 'registry'\nnodes = 4\nduration = '12.166s'\nseeds = '104..105'\n\
+        registry = { servers = 3, recipe = 'direct' }\nheal = { at = '4.166s', within = '8s', extend-to = '26s' }\n\
+        network = { delay = { uniform = ['250us', '750us'] }, bandwidth = '100Mbit/s' }\n\
+        clients = { count = 100, rate = 32, value-size = 220784, node-assignment = 'round-robin', timeout = '500ms', \
+                    give-up = '2s', workload = 'kv', keys = 38, reads = 50, cas = 15, delete = 5 }\n\
+        fault = [{ burst = { factor = 4, at = '2s', for = '2.166s' } }]";
+    let (code, report) = run("overload-agent", scenario, &[]);
+    assert_eq!(code, 0, "{report}");
 }

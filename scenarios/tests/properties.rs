@@ -142,7 +142,7 @@ fault = [
 fn protocols_list_all_their_message_types_sampled() {
     let files = crate::common::files(&["scenarios/negative/directed"], ".toml");
     let texts: Vec<String> = files.iter().map(|file| std::fs::read_to_string(file).expect("text")).collect();
-    for protocol in shaketable_protocols::all() {
+    for protocol in shaketable_all_protocols::all() {
         let mut sent = BTreeSet::new();
         // The long scenarios have no other messages.
         let is_own = |text: &&String| {

@@ -71,7 +71,7 @@ fn demo_starts() {
 
 /// Runs the directed scenario of a planted bug, which the correct protocol must survive.
 fn assert_catches_a_bug(name: &str) {
-    let protocol = shaketable_protocols::all().into_iter().find(|one| one.name == name).expect("a protocol");
+    let protocol = shaketable_all_protocols::all().into_iter().find(|one| one.name == name).expect("a protocol");
     let line = format!("run examples:/negative/directed/{name}-{}.toml", protocol.bugs[0].name);
     expect(&folder(name), &[(&line, 0, "caught 1 expected violation")]);
 }
@@ -85,7 +85,7 @@ macro_rules! protocols {
 
         #[test]
         fn every_protocol_has_its_test() {
-            assert_eq!([$(stringify!($name)),*].len(), shaketable_protocols::all().len());
+            assert_eq!([$(stringify!($name)),*].len(), shaketable_all_protocols::all().len());
         }
     };
 }

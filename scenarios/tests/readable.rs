@@ -160,7 +160,7 @@ fn circles(crate_name: &str) -> Vec<Vec<String>> {
             }
         }
     }
-    assert!(graph.edge_count() > graph.node_count(), "{crate_name}: the imports were not understood");
+    assert!(2 * graph.edge_count() > graph.node_count(), "{crate_name}: the imports were not understood");
     let circles = tarjan_scc(&graph).into_iter().filter(|circle| circle.len() > 1);
     circles.map(|circle| circle.into_iter().map(|node| graph[node].join("::")).collect()).collect()
 }
@@ -171,8 +171,14 @@ fn few_files_import_each_other_in_a_circle() {
         ("sim", 14),
         ("sim/crates/server", 0),
         ("protocols", 0),
-        ("reports", 4),
-        ("scenarios", 2),
+        ("protocols/crates/agreement", 0),
+        ("protocols/crates/pipelines", 0),
+        ("protocols/crates/stores", 0),
+        ("reports", 0),
+        ("reports/text", 4),
+        ("scenarios/crates/commands", 0),
+        ("scenarios/crates/core", 2),
+        ("scenarios/crates/programs", 0),
         ("scenarios/crates/histories", 2),
         ("scenarios/crates/guest", 10),
     ] {

@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use serde_json::{Value as Json, json};
-use shaketable_reports::Exit;
+use shaketable_text::Exit;
 
 use crate::common::{self, ROOT, command, folder};
 

@@ -12,7 +12,7 @@ mod opt_in;
 mod saved_long_runs;
 mod smallest;
 
-use shaketable_protocols::all;
+use shaketable_all_protocols::all;
 
 use crate::common::{ROOT, command, files, folder, shaketable};
 use crate::scale::scaled;

@@ -128,7 +128,7 @@ fn a_bug_is_caught_by_its_invariant_alone_and_the_correct_protocol_passes() {
 /// the first and the last of them cover nearly as much as all would.
 #[test]
 fn nothing_panics_after_the_violation_of_a_disabled_invariant() {
-    let (bugs, protocols) = (invariant_bugs(), shaketable_protocols::all());
+    let (bugs, protocols) = (invariant_bugs(), shaketable_all_protocols::all());
     let mut cases = Vec::new();
     for (name, own) in &bugs {
         let text = directed(name);

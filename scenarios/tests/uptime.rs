@@ -144,6 +144,35 @@ fn a_stalled_node_is_down_like_a_paused_one() {
 }
 
 #[test]
+fn stalled_nodes_cause_no_refusals_for_other_keys() {
+    for (protocol, expected) in [("ring", 0.5..0.7), ("dynamo", 0.0..0.1)] {
+        let scenario = format!(
+            "protocol = '{protocol}'\nnodes = 5\nduration = '10s'\nseeds = '0..2'\nclients = {{ keys = 100, count = 20 }}\n\
+             fault = [{{ slow-processor = {{ node = ['n1', 'n2'], event = '1s', at = '2s', for = '3s' }} }}]"
+        );
+        let downtime = figure("refusals", &scenario, "downtime") / SECOND;
+        assert!(expected.contains(&downtime), "{protocol}: {downtime}");
+    }
+}
+
+#[test]
+fn a_stalled_leader_is_down_even_if_no_election_follows() {
+    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '1..2'\nclients.count = 1\n\
+                    raft.election-timeout = ['2500ms', '3s']\n\
+                    fault = [{ slow-processor = { node = 'leader', event = '2s', at = '5s', for = '60ms' } }]";
+    let downtime = figure("no-election", scenario, "downtime") / SECOND;
+    assert!((1.9..2.2).contains(&downtime), "{downtime}");
+}
+
+#[test]
+fn a_stall_that_outlasts_the_duration_is_measured_to_its_end() {
+    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '0..1'\n\
+                    fault = [{ slow-processor = { node = 'all', event = '5s', at = '9s', for = '500ms' } }]";
+    let outage = figure("late-stall", scenario, "outage") / SECOND;
+    assert!((4.9..6.0).contains(&outage), "{outage}");
+}
+
+#[test]
 fn neither_a_local_write_nor_a_futile_leader_ends_the_downtime() {
     for (protocol, fault, expected) in [
         ("partitioned-log", "hold = { from = 'all', to = 'all', at = '1s', for = '6s' }", 5.9..6.6),

@@ -43,31 +43,31 @@ const MEMBERS: Param = Param::optional(
     "number of initial members, counted from n1; the others can join with `reconfigure` (if unset, all nodes are members, and generated faults do not change that)",
 );
 
-pub(crate) const REPLICAS: Param =
+pub const REPLICAS: Param =
     Param::count("replicas", 1..=9, 3, "replication factor (N): number of nodes that store each key");
 
-pub(crate) const READ_QUORUM: Param = Param::count(
+pub const READ_QUORUM: Param = Param::count(
     "read-quorum",
     1..=9,
     2,
     "read quorum (R): number of replicas that a read, or the first phase of a write, waits for",
 );
 
-pub(crate) const WRITE_QUORUM: Param = Param::count(
+pub const WRITE_QUORUM: Param = Param::count(
     "write-quorum",
     1..=9,
     2,
     "write quorum (W): number of replicas that the second phase of a write waits for",
 );
 
-pub(crate) const RETRY: Param = Param::new(
+pub const RETRY: Param = Param::new(
     "retry",
     Shape::Spans,
     DefaultValue::Value(Literal::Texts(&["40ms", "80ms"])),
     "how long a coordinator waits before it retries replicas that have not responded (sampled from the range)",
 );
 
-pub(crate) const COMPARE: Param = Param::new(
+pub const COMPARE: Param = Param::new(
     "compare",
     Shape::Spans,
     DefaultValue::Value(Literal::Texts(&["50ms", "100ms"])),
@@ -157,7 +157,7 @@ impl Config {
 }
 
 /// Returns an error for each quorum that is larger than the number of replicas.
-pub(crate) fn oversized(n: usize, r: usize, w: usize) -> impl Iterator<Item = (&'static str, ParamError)> {
+pub fn oversized(n: usize, r: usize, w: usize) -> impl Iterator<Item = (&'static str, ParamError)> {
     let quorums = [("read-quorum", r), ("write-quorum", w)].into_iter();
     quorums.filter(move |(_, quorum)| *quorum > n).map(move |(name, quorum)| {
         let message = format!("a quorum of {quorum} exceeds the replication factor of {n}");
@@ -166,7 +166,7 @@ pub(crate) fn oversized(n: usize, r: usize, w: usize) -> impl Iterator<Item = (&
 }
 
 /// Returns an error for each wait that may be zero.
-pub(crate) fn endless(waits: &[(&'static str, (Span, Span))]) -> impl Iterator<Item = (&'static str, ParamError)> {
+pub fn endless(waits: &[(&'static str, (Span, Span))]) -> impl Iterator<Item = (&'static str, ParamError)> {
     waits.iter().filter(|(_, (low, _))| *low == Span::ZERO).map(|&(name, _)| {
         let message = "an interval of 0s makes a node loop forever without time advancing".to_owned();
         (name, error(message, "use a value such as 40ms".to_owned()))
@@ -185,7 +185,7 @@ fn may_ask_for_cas(plan: &Plan) -> bool {
 
 /// Returns the reasons why a store of registers cannot serve a plan. Registers do not solve
 /// consensus (Herlihy 1991), and compare-and-set does; counters and lists are built on it.
-pub(crate) fn unservable(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamError)> {
+pub fn unservable(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamError)> {
     let mut errors = Vec::from_iter(oversized_ring(args, plan));
     let replicas = args.count("replicas");
     if replicas > plan.nodes as u64 {
@@ -219,7 +219,7 @@ pub(crate) fn unservable(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamEr
     errors
 }
 
-pub(crate) fn error(message: String, help: String) -> ParamError {
+pub fn error(message: String, help: String) -> ParamError {
     ParamError { at: 0..0, message, help: Some(help) }
 }
 

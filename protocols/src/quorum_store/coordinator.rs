@@ -121,10 +121,12 @@ impl<S: Spec> Store<S> {
         if self.tasks.values().filter_map(|task| task.client.as_ref()).any(|(open, _)| open.op == request.op) {
             return; // The client has timed out and asks again; one answer is enough.
         }
-        if ctx.is_overloaded() {
+        let key = S::key(&op);
+        let quorum = self.config.read_quorum.max(self.config.write_quorum);
+        // Looking up the replicas takes time, so the cheaper test comes first.
+        if ctx.is_overloaded() && ctx.is_overloaded_for(self.ring.of(key).iter().copied(), quorum) {
             return ctx.refuse(request);
         }
-        let key = S::key(&op);
         if S::is_read(&op) {
             let step = Step::Ask { told: Map::new() };
             return self.begin(Task { key, client: Some((request, op)), step }, ctx);

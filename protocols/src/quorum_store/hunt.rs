@@ -3,7 +3,7 @@
 use shaketable_sim::protocol::Mode;
 
 /// The placements under which members change.
-pub(crate) const PLACEMENTS: &[&str] = &["ring", "ring", "rendezvous", "jump", "bounded", "modulo"];
+pub const PLACEMENTS: &[&str] = &["ring", "ring", "rendezvous", "jump", "bounded", "modulo"];
 
 pub(super) const MODES: &[Mode] = &[
     Mode::new("retries")

@@ -49,7 +49,7 @@
 //! - Quorums are strict: the N replicas of a key are fixed, and no other node stands in for one
 //!   that is down. So a key is unavailable while too few of its replicas can be reached. Sloppy
 //!   quorums and hinted handoff (§4.6) would break linearizability: the store that has them is
-//!   [`crate::dynamo`].
+//!   `dynamo`.
 //! - Versions are ordered by tags and not by vector clocks: there are no siblings.
 //! - Changes of the members are decided by consensus, one at a time. A [`Store`] by itself has
 //!   fixed members.
@@ -70,10 +70,10 @@ mod catalogue;
 pub mod config;
 mod coordinator;
 mod envelope;
-pub(crate) mod hunt;
+pub mod hunt;
 pub mod invariants;
 mod key_map;
-pub(crate) mod layout;
+pub mod layout;
 pub mod membership;
 mod milestones;
 mod ownership;

@@ -217,12 +217,12 @@ impl Config {
     }
 
     /// Returns the members that a cluster of so many servers begins with.
-    pub(crate) fn first_members(&self, nodes: usize) -> impl Iterator<Item = NodeId> {
+    pub fn first_members(&self, nodes: usize) -> impl Iterator<Item = NodeId> {
         NodeId::all(nodes.min(self.members))
     }
 
     /// Returns whether an operator can change the members.
-    pub(crate) fn changes_members(&self) -> bool {
+    pub fn changes_members(&self) -> bool {
         self.change.is_some()
     }
 
@@ -241,7 +241,7 @@ pub(super) fn tick(args: &Args) -> Option<Span> {
 
 /// Returns the parameters of a group on the first so many nodes, from those of a protocol that has
 /// some of Raft's among its own.
-pub(crate) fn of_group(args: &Args, members: u64) -> Args {
+pub fn of_group(args: &Args, members: u64) -> Args {
     let mut group = Args::defaults(PARAMS);
     args.only(PARAMS).iter().for_each(|(name, value)| group.set(name, value.clone()));
     group.set("members", Value::Count(members));

@@ -56,12 +56,12 @@ pub(super) const MODES: &[Mode] = &[
 ];
 
 /// The conditions of [`stable_leader`].
-pub(crate) const STABLE_LEADER: &str = "no message is lost or reordered, and a heartbeat interval plus two round \
+pub const STABLE_LEADER: &str = "no message is lost or reordered, and a heartbeat interval plus two round \
     trips is shorter than the election timeout. Without pre-vote, the guarantee also requires that no link stays cut \
     and no server is removed";
 
 /// Restricts a run of any protocol with Raft's parameters (Ongaro's thesis §3.9, §4.2.3 and §9.6).
-pub(crate) fn stable_leader(args: &mut Args, plan: &mut Plan) -> bool {
+pub fn stable_leader(args: &mut Args, plan: &mut Plan) -> bool {
     if args.choice("elections") != "pre-vote" {
         remove_disruptive_nodes(plan);
     }

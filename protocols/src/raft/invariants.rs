@@ -174,7 +174,7 @@ struct View<'a, O> {
 }
 
 /// Returns the counter without which one of the [`PROPERTIES`] has had nothing to compare.
-pub(crate) fn evidence(property: &str) -> Option<&'static str> {
+pub fn evidence(property: &str) -> Option<&'static str> {
     match property {
         ELECTION_SAFETY | LEADER_APPEND_ONLY | LOG_MATCHING => Some("leader-changes"),
         LEADER_COMPLETENESS | STATE_MACHINE_SAFETY => Some("commits"),

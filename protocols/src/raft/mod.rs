@@ -81,7 +81,7 @@ mod catch_up;
 pub mod config;
 pub mod configuration;
 mod election;
-pub(crate) mod hunt;
+pub mod hunt;
 pub mod invariants;
 mod leader;
 pub mod lease;
@@ -89,7 +89,7 @@ pub mod log;
 mod machine;
 mod members;
 mod membership;
-pub(crate) mod milestones;
+pub mod milestones;
 mod progress;
 mod read;
 mod recovery;
@@ -97,7 +97,7 @@ pub mod rejoin;
 mod replication;
 pub mod rules;
 mod snapshot;
-pub(crate) mod swarm;
+pub mod swarm;
 mod ticks;
 mod transfer;
 pub mod types;
@@ -361,7 +361,7 @@ impl<S: Spec> Node for Raft<S> {
 
 impl<S: Spec> Raft<S> {
     /// Returns how it is set up.
-    pub(crate) fn config(&self) -> &Config {
+    pub fn config(&self) -> &Config {
         &self.config
     }
 

@@ -93,7 +93,7 @@ impl<S: Spec> Raft<S> {
     }
 
     /// Returns how many pieces it has of a snapshot that is ahead of its log.
-    pub(crate) fn snapshot_received(&self) -> u64 {
+    pub fn snapshot_received(&self) -> u64 {
         let incoming = self.incoming.as_ref().filter(|it| it.term == self.term && it.last.index > self.commit);
         incoming.map_or(0, |incoming| incoming.pieces.len() as u64)
     }

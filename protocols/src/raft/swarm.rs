@@ -8,7 +8,7 @@ use shaketable_sim::plan::swarm::{FaultModel, TunableParam};
 use super::milestones;
 
 /// The kinds of messages that travel between servers.
-pub(crate) const MESSAGES: &[&str] = &[
+pub const MESSAGES: &[&str] = &[
     "RequestPreVote",
     "PreVote",
     "RequestVote",
@@ -22,7 +22,7 @@ pub(crate) const MESSAGES: &[&str] = &[
 ];
 
 /// Parameters that a swarm varies.
-pub(crate) const DIALS: &[TunableParam] = &[
+pub const DIALS: &[TunableParam] = &[
     TunableParam {
         param: "elections",
         values: &[Literal::Text("plain"), Literal::Text("check-quorum"), Literal::Text("pre-vote")],
@@ -43,7 +43,7 @@ pub(crate) const DIALS: &[TunableParam] = &[
 
 /// Returns the fault model: fewer than half of the disks may be lost, if all servers are members
 /// and stay so; clocks may do anything, except with leases.
-pub(crate) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
+pub fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
     let leases = args.choice("read") == "lease";
     // Without pre-vote, a server that is heard and hears nobody deposes every leader (Ongaro's
     // dissertation, §9.6). With plain elections, such a leader is never replaced either.

@@ -81,7 +81,7 @@ pub struct Entry<O> {
     /// Kept, since an entry is hashed a dozen times: in each message and record that carries it,
     /// and by the invariants that compare logs.
     #[serde(skip)]
-    digest: u64,
+    pub digest: u64,
 }
 
 impl<O: Hash> Entry<O> {

@@ -20,12 +20,12 @@ const MAX_CHUNKS: usize = 16;
 
 /// Returns whether a log of `new` entries should be merged into a state of `size` parts. The
 /// interval grows with the state, so the cost per entry is constant (Ongaro's thesis §5.1.2).
-pub(crate) fn is_due<N: Node>(new: u64, size: impl FnOnce() -> usize, ctx: &Ctx<'_, N>) -> bool {
+pub fn is_due<N: Node>(new: u64, size: impl FnOnce() -> usize, ctx: &Ctx<'_, N>) -> bool {
     new >= MIN_INTERVAL && ctx.is_long_run() && new >= size() as u64
 }
 
 /// Returns the chunk size for an automatic snapshot of `size` parts.
-pub(crate) fn chunk_size(configured: usize, size: usize) -> usize {
+pub fn chunk_size(configured: usize, size: usize) -> usize {
     configured.max(size.div_ceil(MAX_CHUNKS))
 }
 

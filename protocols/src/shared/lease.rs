@@ -9,14 +9,14 @@ use shaketable_sim::base::time::{Instant, Ppm, Span};
 /// Returns how much of a promise its holder can rely on, if no clock runs faster or slower than
 /// true time by more than `bound`: its own clock may be slow by that, and the promiser's fast by as
 /// much.
-pub(crate) fn reliable(promise: Span, bound: Ppm) -> Span {
+pub fn reliable(promise: Span, bound: Ppm) -> Span {
     let (promise, bound) = (u128::from(promise.as_nanos()), u128::from(bound.parts()));
     Span::nanos((promise * (1_000_000 - bound) / (1_000_000 + bound)) as u64)
 }
 
 /// Returns whether `now` is less than `span` after `begun`, on one clock. If the clock was set back
 /// behind `begun`, it is not.
-pub(crate) fn lasts(begun: Instant, span: Span, now: Instant) -> bool {
+pub fn lasts(begun: Instant, span: Span, now: Instant) -> bool {
     now >= begun && now.since(begun) < span
 }
 

@@ -7,7 +7,7 @@ use shaketable_sim::base::sorted::Map;
 use shaketable_sim::spec::{list, lists};
 
 /// The lists of a node or a group.
-pub(crate) type Lists = Map<Key, Vec<u64>>;
+pub type Lists = Map<Key, Vec<u64>>;
 
 /// How a transaction uses a list.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -41,23 +41,23 @@ impl Age {
 pub type Turn = u64;
 
 /// Returns how a step uses its list.
-pub(crate) fn access(step: &list::Op) -> Access {
+pub fn access(step: &list::Op) -> Access {
     if step.action == list::Action::Read { Access::Read } else { Access::Append }
 }
 
 /// Returns how these steps use a list, if they do.
-pub(crate) fn access_to(list: Key, steps: &[list::Op]) -> Option<Access> {
+pub fn access_to(list: Key, steps: &[list::Op]) -> Option<Access> {
     steps.iter().filter(|step| step.key == list).map(access).max()
 }
 
 /// Returns a list that both use, if one of them appends to it.
-pub(crate) fn contested(one: &[list::Op], other: &[list::Op]) -> Option<Key> {
+pub fn contested(one: &[list::Op], other: &[list::Op]) -> Option<Key> {
     let uses = one.iter().map(|step| (step.key, access(step), access_to(step.key, other)));
     uses.into_iter().find_map(|(key, own, held)| (own.max(held?) == Access::Append).then_some(key))
 }
 
 /// Returns the lists that these steps read, each with what the steps before it append.
-pub(crate) fn read(lists: &Lists, steps: &[list::Op]) -> Vec<Vec<u64>> {
+pub fn read(lists: &Lists, steps: &[list::Op]) -> Vec<Vec<u64>> {
     let mut read = Vec::new();
     for (place, step) in steps.iter().enumerate().filter(|(_, step)| access(step) == Access::Read) {
         let mut list = lists.get(&step.key).cloned().unwrap_or_default();
@@ -68,7 +68,7 @@ pub(crate) fn read(lists: &Lists, steps: &[list::Op]) -> Vec<Vec<u64>> {
 }
 
 /// Appends what these steps append.
-pub(crate) fn append(lists: &mut Lists, steps: &[list::Op]) {
+pub fn append(lists: &mut Lists, steps: &[list::Op]) {
     for step in steps {
         if let Some(item) = appended(step) {
             lists.get_or_default(step.key).push(item);
@@ -77,7 +77,7 @@ pub(crate) fn append(lists: &mut Lists, steps: &[list::Op]) {
 }
 
 /// Returns the item that a step appends.
-pub(crate) fn appended(step: &list::Op) -> Option<u64> {
+pub fn appended(step: &list::Op) -> Option<u64> {
     match step.action {
         list::Action::Append(item) => Some(item),
         list::Action::Read => None,
@@ -86,11 +86,7 @@ pub(crate) fn appended(step: &list::Op) -> Option<u64> {
 
 /// Returns the answer to a transaction, from what its parts have read: `part` returns the part that
 /// has a list.
-pub(crate) fn answer<P: Ord + Copy>(
-    op: &lists::Op,
-    reads: &Map<P, Vec<Vec<u64>>>,
-    part: impl Fn(Key) -> P,
-) -> lists::Ret {
+pub fn answer<P: Ord + Copy>(op: &lists::Op, reads: &Map<P, Vec<Vec<u64>>>, part: impl Fn(Key) -> P) -> lists::Ret {
     let mut left: Map<P, std::slice::Iter<'_, Vec<u64>>> =
         reads.iter().map(|(part, reads)| (*part, reads.iter())).collect();
     let read = op.steps.iter().filter(|step| access(step) == Access::Read);

@@ -17,23 +17,23 @@
 //! | `stability` | the conditions under which heartbeats keep a leader in place |
 //! | `tables` | how a protocol lists its planted bugs and its milestones |
 
-pub(crate) mod commands;
-pub(crate) mod compaction;
-pub(crate) mod coordination;
-pub(crate) mod lease;
-pub(crate) mod locking;
-pub(crate) mod nested_map;
-pub(crate) mod node_set;
+pub mod commands;
+pub mod compaction;
+pub mod coordination;
+pub mod lease;
+pub mod locking;
+pub mod nested_map;
+pub mod node_set;
 pub(crate) mod number;
-pub(crate) mod params;
-pub(crate) mod quorum;
+pub mod params;
+pub mod quorum;
 pub(crate) mod reads;
-pub(crate) mod repeats;
-pub(crate) mod replicated;
+pub mod repeats;
+pub mod replicated;
 pub(crate) mod retention;
-pub(crate) mod slice;
-pub(crate) mod stability;
-pub(crate) mod tables;
+pub mod slice;
+pub mod stability;
+pub mod tables;
 
 /// While this many windows of operations wait, a leader refuses a client that already has one of
 /// them. Otherwise it could spend all its time on operations that their clients have given up.

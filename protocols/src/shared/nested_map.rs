@@ -4,7 +4,7 @@
 use shaketable_sim::base::sorted::Map;
 
 #[derive(Clone, Debug)]
-pub(crate) struct NestedMap<G, K, V>(Map<G, Map<K, V>>);
+pub struct NestedMap<G, K, V>(Map<G, Map<K, V>>);
 
 impl<G, K, V> Default for NestedMap<G, K, V> {
     fn default() -> Self {
@@ -13,36 +13,36 @@ impl<G, K, V> Default for NestedMap<G, K, V> {
 }
 
 impl<G: Ord + Copy, K: Ord + Copy, V> NestedMap<G, K, V> {
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.values().all(Map::is_empty)
     }
 
-    pub(crate) fn get(&self, (group, key): &(G, K)) -> Option<&V> {
+    pub fn get(&self, (group, key): &(G, K)) -> Option<&V> {
         self.0.get(group)?.get(key)
     }
 
-    pub(crate) fn get_mut(&mut self, (group, key): &(G, K)) -> Option<&mut V> {
+    pub fn get_mut(&mut self, (group, key): &(G, K)) -> Option<&mut V> {
         self.0.get_mut(group)?.get_mut(key)
     }
 
-    pub(crate) fn get_or_insert_with(&mut self, (group, key): (G, K), new: impl FnOnce() -> V) -> &mut V {
+    pub fn get_or_insert_with(&mut self, (group, key): (G, K), new: impl FnOnce() -> V) -> &mut V {
         self.0.get_or_default(group).get_or_insert_with(key, new)
     }
 
-    pub(crate) fn insert(&mut self, (group, key): (G, K), value: V) -> Option<V> {
+    pub fn insert(&mut self, (group, key): (G, K), value: V) -> Option<V> {
         self.0.get_or_default(group).insert(key, value)
     }
 
-    pub(crate) fn remove(&mut self, (group, key): &(G, K)) -> Option<V> {
+    pub fn remove(&mut self, (group, key): &(G, K)) -> Option<V> {
         self.0.get_mut(group)?.remove(key)
     }
 
-    pub(crate) fn group(&self, group: G) -> Option<&Map<K, V>> {
+    pub fn group(&self, group: G) -> Option<&Map<K, V>> {
         self.0.get(&group)
     }
 
     /// Returns all entries in key order.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = ((G, K), &V)> {
+    pub fn iter(&self) -> impl Iterator<Item = ((G, K), &V)> {
         self.0.iter().flat_map(|(&group, map)| map.iter().map(move |(&key, value)| ((group, key), value)))
     }
 }

@@ -6,7 +6,7 @@ use std::fmt;
 use shaketable_sim::base::id::NodeId;
 
 #[derive(Clone, Eq, Default)]
-pub(crate) struct NodeSet {
+pub struct NodeSet {
     low: u128,
     /// The nodes from 128 on. Invariant: the last word is not 0.
     high: Vec<u128>,
@@ -16,7 +16,7 @@ const WORD: usize = u128::BITS as usize;
 
 impl NodeSet {
     /// Adds a node. Returns whether it was new.
-    pub(crate) fn insert(&mut self, node: NodeId) -> bool {
+    pub fn insert(&mut self, node: NodeId) -> bool {
         let (word, bit) = (node.index() / WORD, 1 << (node.index() % WORD));
         if word > self.high.len() {
             self.high.resize(word, 0);
@@ -27,7 +27,7 @@ impl NodeSet {
         new
     }
 
-    pub(crate) fn remove(&mut self, node: NodeId) {
+    pub fn remove(&mut self, node: NodeId) {
         let (word, bit) = (node.index() / WORD, 1 << (node.index() % WORD));
         if word == 0 {
             self.low &= !bit;
@@ -40,13 +40,13 @@ impl NodeSet {
     }
 
     #[inline]
-    pub(crate) fn contains(&self, node: NodeId) -> bool {
+    pub fn contains(&self, node: NodeId) -> bool {
         let (word, bit) = (node.index() / WORD, 1 << (node.index() % WORD));
         let word = if word == 0 { self.low } else { self.high.get(word - 1).copied().unwrap_or(0) };
         word & bit != 0
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         let ones = |word: &u128| word.count_ones() as usize;
         ones(&self.low) + self.high.iter().map(ones).sum::<usize>()
     }

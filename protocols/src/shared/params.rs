@@ -26,20 +26,20 @@ pub(crate) const CHUNK: Param =
 
 /// Declares a whole number between 1 and `most`. Without it, a feature is off or follows from
 /// something else.
-pub(crate) const fn optional_count(name: &'static str, most: u64, doc: &'static str) -> Param {
+pub const fn optional_count(name: &'static str, most: u64, doc: &'static str) -> Param {
     Param::optional(name, Shape::Count(1, most), doc)
 }
 
 /// Returns the value of an [`optional_count`], if it is written.
-pub(crate) fn written_count(args: &Args, name: &str) -> Option<u64> {
+pub fn written_count(args: &Args, name: &str) -> Option<u64> {
     args.get(name).map(|_| args.count(name))
 }
 
 /// The end of the help for a setting that is refused only because it is unsafe.
-pub(crate) const RUN_ANYWAY: &str = "to see what breaks, set `beyond-assumptions = true` in [check]";
+pub const RUN_ANYWAY: &str = "to see what breaks, set `beyond-assumptions = true` in [check]";
 
 /// An error in a value whose place in the file the loader finds.
-pub(crate) fn error(message: impl Into<String>, help: impl Into<String>) -> ParamError {
+pub fn error(message: impl Into<String>, help: impl Into<String>) -> ParamError {
     ParamError::new(0..0, message).help(help)
 }
 

@@ -6,7 +6,7 @@ const FEW: usize = 8;
 
 /// Returns the highest value that at least `enough` of these have reached. None if there are fewer
 /// values.
-pub(crate) fn reached(values: impl ExactSizeIterator<Item = u64>, enough: usize) -> Option<u64> {
+pub fn reached(values: impl ExactSizeIterator<Item = u64>, enough: usize) -> Option<u64> {
     let count = values.len();
     let enough = enough.max(1);
     let place = count.checked_sub(enough)?;

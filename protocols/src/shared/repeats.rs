@@ -14,7 +14,7 @@ use shaketable_sim::node::{Ctx, Node};
 
 /// The questions that each peer has asked since the backlog to it was last empty.
 #[derive(Clone, Default)]
-pub(crate) struct Repeats(Map<NodeId, Asked>);
+pub struct Repeats(Map<NodeId, Asked>);
 
 #[derive(Clone, Default)]
 struct Asked {
@@ -25,7 +25,7 @@ struct Asked {
 impl Repeats {
     /// Takes a question, and returns whether to answer it.
     #[inline]
-    pub(crate) fn admit<N: Node>(&mut self, from: NodeId, question: impl Hash, ctx: &Ctx<'_, N>) -> bool {
+    pub fn admit<N: Node>(&mut self, from: NodeId, question: impl Hash, ctx: &Ctx<'_, N>) -> bool {
         !ctx.can_have_backlog() || self.add(from, digest_of(&question), ctx.backlog(from), ctx.monotonic())
     }
 

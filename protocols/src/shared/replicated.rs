@@ -6,7 +6,7 @@ use std::hash::{Hash, Hasher};
 
 /// The rules by which an operation is carried out. They are the same for a whole run, so they make
 /// no difference between operations.
-pub(crate) struct ByRules<R: ?Sized + 'static>(pub(crate) &'static R);
+pub struct ByRules<R: ?Sized + 'static>(pub &'static R);
 
 impl<R: ?Sized> Clone for ByRules<R> {
     fn clone(&self) -> Self {

@@ -6,7 +6,7 @@ use shaketable_sim::plan::Plan;
 
 /// Removes the network's loss and reordering. Returns whether a heartbeat and its response then
 /// always arrive before `timeout`, with one round trip to spare.
-pub(crate) fn make_heartbeats_timely(plan: &mut Plan, heartbeat: Span, timeout: Span) -> bool {
+pub fn make_heartbeats_timely(plan: &mut Plan, heartbeat: Span, timeout: Span) -> bool {
     (plan.network.loss, plan.network.reorder) = (Ppm::ZERO, Ppm::ZERO);
     let round_trip = plan.network.delay.longest().times(2) + plan.disk.sync.longest();
     heartbeat + round_trip.times(2) < timeout

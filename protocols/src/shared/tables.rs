@@ -2,6 +2,7 @@
 
 /// Joins tables of one type, as `joined!(Property: OWN, RAFT)`: a protocol that rests on another
 /// has the other's entries after its own.
+#[macro_export]
 macro_rules! joined {
     ($type:ty: $($part:expr),+ $(,)?) => {
         &{
@@ -12,7 +13,7 @@ macro_rules! joined {
 }
 
 /// Returns the number of entries of all parts.
-pub(crate) const fn length<T>(parts: &[&[T]]) -> usize {
+pub const fn length<T>(parts: &[&[T]]) -> usize {
     let (mut length, mut part) = (0, 0);
     while part < parts.len() {
         length += parts[part].len();
@@ -22,7 +23,7 @@ pub(crate) const fn length<T>(parts: &[&[T]]) -> usize {
 }
 
 /// Returns the entries of all parts, which are `N`.
-pub(crate) const fn join<T: Copy, const N: usize>(parts: &[&[T]]) -> [T; N] {
+pub const fn join<T: Copy, const N: usize>(parts: &[&[T]]) -> [T; N] {
     let mut all = [parts[0][0]; N];
     let (mut next, mut part) = (0, 0);
     while part < parts.len() {
@@ -37,10 +38,12 @@ pub(crate) const fn join<T: Copy, const N: usize>(parts: &[&[T]]) -> [T; N] {
 }
 
 /// Declares the milestones of a protocol, and `ALL` of them in this order.
+#[macro_export]
 macro_rules! milestones {
     ($($(#[$meta:meta])* $milestone:ident = $name:literal, $doc:literal;)*) => {
         /// All milestones of the protocol.
-        pub(crate) const ALL: &[shaketable_sim::facts::Milestone] = &[$($milestone),*];
+        #[allow(unreachable_pub, reason = "other crates build on some protocols")]
+        pub const ALL: &[shaketable_sim::facts::Milestone] = &[$($milestone),*];
 
         $($(#[$meta])*
         pub(super) const $milestone: shaketable_sim::facts::Milestone =
@@ -49,6 +52,7 @@ macro_rules! milestones {
 }
 
 /// Declares the planted bugs of a protocol, whose nodes have this type.
+#[macro_export]
 macro_rules! bugs {
     ($node:ty; $($name:literal: $planted:expr, doc: $doc:literal, source: $source:literal, caught_by: $caught_by:literal;)*) => {
         /// How a bug is planted.
@@ -74,6 +78,7 @@ macro_rules! bugs {
 /// `config` reads the configuration of a node from the parameters and the plan; `misfits` are
 /// errors in the parameters that it does not find. `kinds` and `guarantees` are calls of the
 /// builder.
+#[macro_export]
 macro_rules! protocol {
     (name: $name:literal,
      doc: $doc:literal, tolerates: $tolerates:literal, notation: $notation:literal, milestones: $milestones:expr,
@@ -81,7 +86,8 @@ macro_rules! protocol {
      $(, kinds: [$($kind:ident($($argument:expr),*)),* $(,)?])?
      $(, guarantees: [$($guarantee:ident($($value:expr),*)),* $(,)?])? $(,)?) => {
         /// Returns the contradictions between values that are each valid by themselves.
-        pub(crate) fn contradictions(
+        #[allow(unreachable_pub, reason = "other crates build on some protocols")]
+        pub fn contradictions(
             $args: &shaketable_sim::param::Args,
             $plan: &shaketable_sim::plan::Plan,
         ) -> Vec<(&'static str, shaketable_sim::param::ParamError)> {
@@ -127,4 +133,4 @@ macro_rules! protocol {
     };
 }
 
-pub(crate) use {bugs, joined, milestones, protocol};
+pub use {bugs, joined, milestones, protocol};

@@ -4,11 +4,11 @@
 //! - A node's state is its lists, what it coordinates and what it is in doubt about.
 //! - There is no `disk` line: a script brings records to a disk by the events that write them.
 
-use shaketable_protocols::commitment::AtomicCommit;
-use shaketable_protocols::commitment::bugs::{three_phase, two_phase};
-use shaketable_protocols::commitment::config::Config;
-use shaketable_protocols::commitment::rules::Rules;
-use shaketable_protocols::commitment::types::{Age, Decision, Msg, Record, Standing, Word};
+use shaketable_all_protocols::commitment::AtomicCommit;
+use shaketable_all_protocols::commitment::bugs::{three_phase, two_phase};
+use shaketable_all_protocols::commitment::config::Config;
+use shaketable_all_protocols::commitment::rules::Rules;
+use shaketable_all_protocols::commitment::types::{Age, Decision, Msg, Record, Standing, Word};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::facts::Role;
 use shaketable_sim::node::Node;

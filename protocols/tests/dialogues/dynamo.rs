@@ -7,13 +7,13 @@
 //!   `ring 1 of n2: n2 n3`.
 //! - Calls, probes, tickets and hashes are left out, because they tell a reader nothing.
 
-use shaketable_protocols::dynamo::bugs::planted;
-use shaketable_protocols::dynamo::gossip::{Health, News, Status};
-use shaketable_protocols::dynamo::membership::Ring;
-use shaketable_protocols::dynamo::rules::Rules;
-use shaketable_protocols::dynamo::types::{Hint, Msg, Record};
-use shaketable_protocols::dynamo::versions::{Object, Past};
-use shaketable_protocols::dynamo::{Config, Dynamo};
+use shaketable_all_protocols::dynamo::bugs::planted;
+use shaketable_all_protocols::dynamo::gossip::{Health, News, Status};
+use shaketable_all_protocols::dynamo::membership::Ring;
+use shaketable_all_protocols::dynamo::rules::Rules;
+use shaketable_all_protocols::dynamo::types::{Hint, Msg, Record};
+use shaketable_all_protocols::dynamo::versions::{Object, Past};
+use shaketable_all_protocols::dynamo::{Config, Dynamo};
 use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::id::{Key, NodeId};
 use shaketable_sim::param::{Args, ParamError};

@@ -4,12 +4,12 @@
 //! - A node with names is shown with its role, what it has applied, and the directories; a chunk
 //!   server with what it has.
 
-use shaketable_protocols::files::bugs::planted;
-use shaketable_protocols::files::names::{Directory, Names, Versions};
-use shaketable_protocols::files::types::{self, Chunk, Stamp, Version};
-use shaketable_protocols::files::{Config, FileSystem, Part, config};
-use shaketable_protocols::host::Msg;
-use shaketable_protocols::host::journal::Record;
+use shaketable_all_protocols::files::bugs::planted;
+use shaketable_all_protocols::files::names::{Directory, Names, Versions};
+use shaketable_all_protocols::files::types::{self, Chunk, Stamp, Version};
+use shaketable_all_protocols::files::{Config, FileSystem, Part, config};
+use shaketable_all_protocols::host::Msg;
+use shaketable_all_protocols::host::journal::Record;
 use shaketable_sim::base::id::Key;
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};

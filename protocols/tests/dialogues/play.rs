@@ -3,18 +3,18 @@
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use shaketable_protocols::commitment::AtomicCommit;
-use shaketable_protocols::dynamo::Dynamo;
-use shaketable_protocols::files::FileSystem;
+use shaketable_all_protocols::commitment::AtomicCommit;
+use shaketable_all_protocols::dynamo::Dynamo;
+use shaketable_all_protocols::files::FileSystem;
+use shaketable_all_protocols::queue::Broker;
+use shaketable_all_protocols::registry::Registry;
+use shaketable_all_protocols::shards::Shards;
+use shaketable_all_protocols::synod::Synod;
+use shaketable_all_protocols::transactions::Transactions;
+use shaketable_all_protocols::zab::Zab;
 use shaketable_protocols::paxos::Paxos;
-use shaketable_protocols::queue::Broker;
 use shaketable_protocols::quorum_store::membership::RingNode;
 use shaketable_protocols::raft::Raft;
-use shaketable_protocols::registry::Registry;
-use shaketable_protocols::shards::Shards;
-use shaketable_protocols::synod::Synod;
-use shaketable_protocols::transactions::Transactions;
-use shaketable_protocols::zab::Zab;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::node::Node;
@@ -66,7 +66,7 @@ enum Way<'a> {
 
 /// Returns the protocols that have scripts: all but the data pipelines.
 pub(crate) fn protocols() -> impl Iterator<Item = &'static ProtocolType> {
-    static ALL: LazyLock<Vec<ProtocolType>> = LazyLock::new(shaketable_protocols::all);
+    static ALL: LazyLock<Vec<ProtocolType>> = LazyLock::new(shaketable_all_protocols::all);
     ALL.iter().filter(|protocol| protocol.workloads.is_empty())
 }
 

@@ -1,11 +1,11 @@
 //! How scripts and transcripts write the queues: `m3` is a message, `d5` a delivery.
 
-use shaketable_protocols::host::Msg;
-use shaketable_protocols::host::journal::Record;
-use shaketable_protocols::queue::bugs::planted;
-use shaketable_protocols::queue::machine::{Deliveries, State};
-use shaketable_protocols::queue::rules::Rules;
-use shaketable_protocols::queue::{Broker, Config, config};
+use shaketable_all_protocols::host::Msg;
+use shaketable_all_protocols::host::journal::Record;
+use shaketable_all_protocols::queue::bugs::planted;
+use shaketable_all_protocols::queue::machine::{Deliveries, State};
+use shaketable_all_protocols::queue::rules::Rules;
+use shaketable_all_protocols::queue::{Broker, Config, config};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 

@@ -1,11 +1,11 @@
 //! How scripts and transcripts write the registry: `r7` is a revision, `s7` a session, `#7` a
 //! token.
 
-use shaketable_protocols::host::Msg;
-use shaketable_protocols::host::journal::Record;
-use shaketable_protocols::registry::bugs::planted;
-use shaketable_protocols::registry::machine::{Machine, State};
-use shaketable_protocols::registry::{Config, Part, Registry, config, types};
+use shaketable_all_protocols::host::Msg;
+use shaketable_all_protocols::host::journal::Record;
+use shaketable_all_protocols::registry::bugs::planted;
+use shaketable_all_protocols::registry::machine::{Machine, State};
+use shaketable_all_protocols::registry::{Config, Part, Registry, config, types};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 

@@ -1,10 +1,10 @@
 //! How scripts and transcripts write several Raft groups in one node: each as plain Raft, with its
 //! number.
 
-use shaketable_protocols::host::Msg;
-use shaketable_protocols::host::journal::{Correct, Record};
+use shaketable_all_protocols::host::Msg;
+use shaketable_all_protocols::host::journal::{Correct, Record};
+use shaketable_all_protocols::shards::{Config, Shards, planted};
 use shaketable_protocols::raft::Raft;
-use shaketable_protocols::shards::{Config, Shards, planted};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::Any;
 

@@ -5,11 +5,11 @@
 //!   accepted, and what its learner knows.
 //! - There is no `disk` line: a script brings records to a disk by the events that write them.
 
-use shaketable_protocols::synod::bugs::planted;
-use shaketable_protocols::synod::proposer::Attempt;
-use shaketable_protocols::synod::rules::Rules;
-use shaketable_protocols::synod::types::{Ballot, Msg, Record, Vote, Word};
-use shaketable_protocols::synod::{Config, Decree, Synod};
+use shaketable_all_protocols::synod::bugs::planted;
+use shaketable_all_protocols::synod::proposer::Attempt;
+use shaketable_all_protocols::synod::rules::Rules;
+use shaketable_all_protocols::synod::types::{Ballot, Msg, Record, Vote, Word};
+use shaketable_all_protocols::synod::{Config, Decree, Synod};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::facts::Role;
 use shaketable_sim::node::Node;

@@ -3,13 +3,13 @@
 //! - A transaction is the attempt that began it: `c1#1`.
 //! - A node's state is its role in each group, what that has applied, and the transactions there.
 
-use shaketable_protocols::host::Msg;
-use shaketable_protocols::host::journal::Record;
+use shaketable_all_protocols::host::Msg;
+use shaketable_all_protocols::host::journal::Record;
+use shaketable_all_protocols::transactions::bugs::planted;
+use shaketable_all_protocols::transactions::rules::{Age, Rules};
+use shaketable_all_protocols::transactions::store::{State, Store};
+use shaketable_all_protocols::transactions::{Config, Transactions, config};
 use shaketable_protocols::raft::Raft;
-use shaketable_protocols::transactions::bugs::planted;
-use shaketable_protocols::transactions::rules::{Age, Rules};
-use shaketable_protocols::transactions::store::{State, Store};
-use shaketable_protocols::transactions::{Config, Transactions, config};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::list;

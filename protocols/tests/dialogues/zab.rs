@@ -4,9 +4,9 @@
 //! - No node is told of a broken connection, so scripts use `campaign` to end a leadership.
 //!   `timeout` ends a server's wait for a better vote. `tick` lets an agent try its next server.
 
-use shaketable_protocols::zab::bugs::planted;
-use shaketable_protocols::zab::rules::Rules;
-use shaketable_protocols::zab::{Config, Epoch, Rank, Zab};
+use shaketable_all_protocols::zab::bugs::planted;
+use shaketable_all_protocols::zab::rules::Rules;
+use shaketable_all_protocols::zab::{Config, Epoch, Rank, Zab};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 

@@ -1,19 +1,19 @@
 //! The full report of `check`.
 
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_text::Exit;
+use shaketable_text::results::check::Checked;
+use shaketable_text::text::check::{checked_in_full, wrong};
+use shaketable_text::text::{Style, Tint, counted, grouped};
 
-use crate::Exit;
 use crate::documents::format::{Cell, Details, Document, Part, Section, Table, details_that_fit};
-use crate::results::check::Checked;
-use crate::text::check::{checked_in_full, wrong};
-use crate::text::{Style, Tint, counted, grouped};
 
 /// Width of drawings on a page, in columns.
 const WIDTH: usize = 110;
 
-impl Checked {
+impl Document {
     /// The full report of some histories.
-    pub fn document(all: &[Checked]) -> Document {
+    pub fn of_check(all: &[Checked]) -> Document {
         let exit = all.iter().map(Checked::exit).fold(Exit::Pass, Exit::or);
         let good = all.iter().filter(|one| one.exit() == Exit::Pass).count() as u64;
         let histories = match all.len() {

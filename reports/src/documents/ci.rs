@@ -1,64 +1,65 @@
 //! The full report of `ci`.
 
+use shaketable_text::Exit;
+use shaketable_text::results::checks::Checklist;
+use shaketable_text::results::ci::{Ci, Examined, Status};
+use shaketable_text::results::summary::{Outcome, Tested};
+use shaketable_text::text::{Tint, grouped};
+
 use super::sweep::{by_signature, facts, of_scenarios, unchecked};
 use super::timeline::with_timelines;
-use crate::Exit;
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit};
-use crate::results::checks::Checklist;
-use crate::results::ci::{Ci, Examined, Status};
-use crate::results::summary::{Outcome, Tested};
-use crate::text::{Tint, grouped};
 
-impl Ci {
+impl Document {
     /// The full report of all checks.
-    pub fn document(&self, checklist: &Checklist, pace: Option<Pace>) -> Document {
-        let fresh = self.fresh.iter().flat_map(|fresh| &fresh.scenarios);
-        let examined: Vec<&Examined> = self.own.iter().chain(fresh).collect();
+    pub fn of_ci(ci: &Ci, checklist: &Checklist, pace: Option<Pace>) -> Document {
+        let fresh = ci.fresh.iter().flat_map(|fresh| &fresh.scenarios);
+        let examined: Vec<&Examined> = ci.own.iter().chain(fresh).collect();
         let tested: Vec<&Tested> = examined.iter().map(|examined| &examined.tested).collect();
-        let mut head = Vec::from_iter(self.left_out().map(Part::Text));
-        head.push(Part::Table(self.parts()));
+        let mut head = Vec::from_iter(ci.left_out().map(Part::Text));
+        head.push(Part::Table(parts(ci)));
         head.extend(
-            self.regressions.cases.iter().filter_map(|case| checklist.stored_settings_note(case)).map(Part::Text),
+            ci.regressions.cases.iter().filter_map(|case| checklist.stored_settings_note(case)).map(Part::Text),
         );
-        let (broken, unknown) = failures(self, &examined);
+        let (broken, unknown) = failures(ci, &examined);
         let mut wrong = vec![Part::Table(by_signature(&tested))];
         wrong.extend(with_timelines(details_that_fit(broken), &tested));
         let mut sections = Vec::from_iter(Section::of("Summary", head));
         sections.extend(Section::of("Failures", wrong));
         sections.extend(Section::of("Inconclusive", vec![Part::Table(unknown)]));
-        let (own, fresh) = tested.split_at(self.own.len());
+        let (own, fresh) = tested.split_at(ci.own.len());
         sections.extend(unchecked(own, checklist));
         sections.extend(of_scenarios(&[("Scenarios", own), ("Fresh seeds", fresh)], true));
         Document {
             title: "Shaketable".to_owned(),
             comment: String::new(),
-            verdict: verdict(self.exit()),
+            verdict: verdict(ci.exit()),
             facts: facts(&tested, pace),
             sections,
         }
     }
+}
 
-    /// A table with one line each for the scenarios, the regression cases, and the fresh seeds.
-    fn parts(&self) -> Table {
-        let mut table = Table::new(["part", "#as expected", "#seeds", "#events"]);
-        table.rows.push(row("scenarios".to_owned(), &self.own));
-        let cases = &self.regressions;
-        if cases.asked > 0 {
-            let good = cases.cases.iter().filter(|case| case.exit() == Exit::Pass).count() as u64;
-            let events = cases.cases.iter().map(|case| case.replayed.events).sum();
-            let of = format!("{} of {}", grouped(good), grouped(cases.asked));
-            table.rows.push(vec![
-                Cell::new("regression cases"),
-                Cell::new(of),
-                Cell::number(cases.asked),
-                Cell::number(events),
-            ]);
-        }
-        if let Some(fresh) = &self.fresh {
-            table.rows.push(row(format!("fresh seeds from {}", fresh.from), &fresh.scenarios));
-        }
-        table
+/// A table with one line each for the scenarios, the regression cases, and the fresh seeds.
+fn parts(ci: &Ci) -> Table {
+    let mut table = Table::new(["part", "#as expected", "#seeds", "#events"]);
+    table.rows.push(row("scenarios".to_owned(), &ci.own));
+    let cases = &ci.regressions;
+    if cases.asked > 0 {
+        let good = cases.cases.iter().filter(|case| case.exit() == Exit::Pass).count() as u64;
+        let events = cases.cases.iter().map(|case| case.replayed.events).sum();
+        let of = format!("{} of {}", grouped(good), grouped(cases.asked));
+        table.rows.push(vec![
+            Cell::new("regression cases"),
+            Cell::new(of),
+            Cell::number(cases.asked),
+            Cell::number(events),
+        ]);
     }
+    if let Some(fresh) = &ci.fresh {
+        table.rows.push(row(format!("fresh seeds from {}", fresh.from), &fresh.scenarios));
+    }
+    table
 }
 
 fn verdict(exit: Exit) -> (Tint, String) {

@@ -6,9 +6,9 @@ use std::borrow::Cow;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::result::{Coverage, FaultCounts};
+use shaketable_text::text::{Tint, grouped};
 
 use crate::documents::format::{Cell, Part, Section, Table};
-use crate::text::{Tint, grouped};
 
 /// The sections about coverage, for pairs of a protocol and its coverage. A protocol with a planted
 /// bug counts as the protocol itself.

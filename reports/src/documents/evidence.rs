@@ -1,10 +1,10 @@
 //! The section on what was tested, and what was not.
 
 use shaketable_sim::result::Coverage;
+use shaketable_text::results::evidence::Evidence;
+use shaketable_text::text::Tint;
 
 use crate::documents::format::{Cell, Part, Section, Table};
-use crate::results::evidence::Evidence;
-use crate::text::Tint;
 
 /// Returns a row for each scenario with passing runs, and one for each of its gaps.
 pub(super) fn section(scenarios: &[(String, &Coverage)]) -> Option<Section> {

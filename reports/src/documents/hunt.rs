@@ -1,42 +1,44 @@
 //! The full report of `hunt`.
 
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_text::program::without_settings;
+use shaketable_text::results::hunt::{Canary, Hunted, HuntedScenario};
+use shaketable_text::results::triage::Triage;
+use shaketable_text::text::hunt::{finding_block, runs, sentence, unusable_runs};
+use shaketable_text::text::report_block::Block;
+use shaketable_text::text::{Style, Tint, counted, grouped, long_span};
 
 use super::coverage::exercised;
 use super::triage;
 use crate::documents::format::{Axis, Cell, Document, Part, Plot, Section, Series, Table, details_that_fit};
-use crate::program::without_settings;
-use crate::results::hunt::{Canary, Hunted, HuntedScenario};
-use crate::results::triage::Triage;
-use crate::text::hunt::{finding_block, runs, sentence, unusable_runs};
-use crate::text::report_block::Block;
-use crate::text::{Style, Tint, counted, grouped, long_span};
 
-impl Hunted {
+impl Document {
     /// The full report of the hunt, with the sections for triage if that is given.
-    pub fn document(&self, triage: Option<&Triage>) -> Document {
-        let (tint, found) = sentence(self);
-        let simulated =
-            self.grounds.iter().fold(shaketable_sim::base::time::Span::ZERO, |sum, scenario| sum + scenario.simulated);
+    pub fn of_hunt(hunted: &Hunted, triage: Option<&Triage>) -> Document {
+        let (tint, found) = sentence(hunted);
+        let simulated = hunted
+            .grounds
+            .iter()
+            .fold(shaketable_sim::base::time::Span::ZERO, |sum, scenario| sum + scenario.simulated);
         let fact = |name: &str, text: String| (name.to_owned(), text);
         let mut facts = vec![
-            fact("runs", runs(self)),
+            fact("runs", runs(hunted)),
             fact("simulated", long_span(simulated)),
-            fact("strategy", format!("{} from seed {}", self.strategy, self.base)),
-            fact("resumes from", self.folder.clone()),
+            fact("strategy", format!("{} from seed {}", hunted.strategy, hunted.base)),
+            fact("resumes from", hunted.folder.clone()),
         ];
-        facts.extend(self.shown_canaries().map(|canary| fact("canary", canary_text(canary))));
+        facts.extend(hunted.shown_canaries().map(|canary| fact("canary", canary_text(canary))));
         facts.splice(0..0, triage.and_then(Triage::counts).map(|counts| fact("failures", counts)));
         let mut sections: Vec<Section> = triage.into_iter().flat_map(triage::sections).collect();
-        sections.extend(finds(self, triage));
+        sections.extend(finds(hunted, triage));
         let captioned: Vec<_> =
-            self.grounds.iter().map(|scenario| (scenario.name.clone(), &scenario.coverage)).collect();
+            hunted.grounds.iter().map(|scenario| (scenario.name.clone(), &scenario.coverage)).collect();
         sections.extend(super::evidence::section(&captioned));
         sections.extend(super::properties::section(&captioned).filter(|_| triage.is_none()));
-        sections.extend(Section::of("Scenarios", vec![Part::Table(grounds(self))]));
-        sections.extend(growth(self));
+        sections.extend(Section::of("Scenarios", vec![Part::Table(grounds(hunted))]));
+        sections.extend(growth(hunted));
         let exercises: Vec<_> =
-            self.grounds.iter().map(|scenario| (scenario.protocol.as_str(), &scenario.coverage)).collect();
+            hunted.grounds.iter().map(|scenario| (scenario.protocol.as_str(), &scenario.coverage)).collect();
         sections.extend(exercised(&exercises));
         Document {
             title: "Hunt".to_owned(),
@@ -68,7 +70,7 @@ fn finds(hunted: &Hunted, triage: Option<&Triage>) -> Option<Section> {
         let first = first
             .map_or("an existing case".to_owned(), |first| format!("run {} of {}", grouped(first.run), first.scenario));
         vec![
-            Cell::code(&finding.signature).tinted(crate::text::hunt::mark_of(finding).tint()),
+            Cell::code(&finding.signature).tinted(shaketable_text::text::hunt::mark_of(finding).tint()),
             Cell::new(&finding.protocol),
             Cell::number(finding.runs),
             Cell::new(first),

@@ -1,6 +1,6 @@
 //! Full reports, for commands with `--report`.
 //!
-//! Each file puts together one [`Document`](format::Document). The folder `format` writes it.
+//! Each file puts together one [`Document`]. The folder `format` writes it.
 
 mod check;
 mod ci;
@@ -11,5 +11,9 @@ mod hunt;
 mod properties;
 mod service;
 mod sweep;
+#[cfg(test)]
+mod tests;
 mod timeline;
 mod triage;
+
+pub use format::{Document, Pace};

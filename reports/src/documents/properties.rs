@@ -1,11 +1,11 @@
 //! The section about the properties that programs report.
 
 use shaketable_sim::result::Coverage;
+use shaketable_text::results::properties::by_severity;
+use shaketable_text::text::Tint;
+use shaketable_text::text::properties::{TRUNCATED, kind, label};
 
 use crate::documents::format::{Cell, Part, Section, Table};
-use crate::results::properties::by_severity;
-use crate::text::Tint;
-use crate::text::properties::{TRUNCATED, kind, label};
 
 /// Returns a table for each scenario that has properties. Each scenario comes with its caption.
 pub(super) fn section(scenarios: &[(String, &Coverage)]) -> Option<Section> {

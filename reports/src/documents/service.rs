@@ -1,14 +1,15 @@
 //! The service that clients received: a table, and the distributions of all its rows.
 
+use shaketable_text::results::curves::Curve;
+use shaketable_text::results::histogram::Histogram;
+use shaketable_text::results::service::{MILLION, ServiceFigures, ratio};
+use shaketable_text::text::cells::FEW;
+use shaketable_text::text::chart::charts;
+use shaketable_text::text::limits;
+use shaketable_text::text::service::{ABSENT, SPREAD, ServiceTable};
+use shaketable_text::text::summary::result;
+
 use super::format::{Axis, Cell, Head, Part, Plot, Section, Series, Table, Unit};
-use crate::results::curves::Curve;
-use crate::results::histogram::Histogram;
-use crate::results::service::{MILLION, ServiceFigures, ratio};
-use crate::text::cells::FEW;
-use crate::text::chart::charts;
-use crate::text::limits;
-use crate::text::service::{ABSENT, SPREAD, ServiceTable};
-use crate::text::summary::result;
 
 const LEGEND: &str = "p50 and p99 are the latency of all operations. Failover is the longest time without a leader \
     in the median of the seeds that lost one, and outage the longest without a success in the median seed. \

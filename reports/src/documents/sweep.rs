@@ -4,45 +4,45 @@ use std::cmp::Reverse;
 
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::{Map, Set};
+use shaketable_text::results::checks::Checklist;
+use shaketable_text::results::curves::curves;
+use shaketable_text::results::summary::{Found, Side, Summary, Tested, totals};
+use shaketable_text::results::triage::Triage;
+use shaketable_text::text::failure::{self, Meaning};
+use shaketable_text::text::mark::Mark;
+use shaketable_text::text::service::ServiceTable;
+use shaketable_text::text::summary::result;
+use shaketable_text::text::verdict;
+use shaketable_text::text::{Style, Tint, counted, grouped, long_span};
 
 use super::coverage::exercised;
 use super::timeline::with_timelines;
 use super::triage;
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit, logarithm};
-use crate::results::checks::Checklist;
-use crate::results::curves::curves;
-use crate::results::summary::{Found, Side, Summary, Tested, totals};
-use crate::results::triage::Triage;
-use crate::text::failure::{self, Meaning};
-use crate::text::mark::Mark;
-use crate::text::service::ServiceTable;
-use crate::text::summary::result;
-use crate::text::verdict;
-use crate::text::{Style, Tint, counted, grouped, long_span};
 
 /// Number of seeds at which a bar is full. The scale is logarithmic.
 const MOST_SEEDS: u64 = 1 << 14;
 
-impl Summary {
+impl Document {
     /// The full report of the sweep, with the sections for triage if that is given.
-    pub fn document(&self, checklist: &Checklist, pace: Option<Pace>, triage: Option<&Triage>) -> Document {
-        let all: Vec<&Tested> = self.scenarios.iter().collect();
+    pub fn of_sweep(summary: &Summary, checklist: &Checklist, pace: Option<Pace>, triage: Option<&Triage>) -> Document {
+        let all: Vec<&Tested> = summary.scenarios.iter().collect();
         let mut sections: Vec<Section> = triage.into_iter().flat_map(triage::sections).collect();
         sections.extend(match triage {
             Some(_) => Section::of("Details", details(&all)),
             None => Section::of("Failures", [vec![Part::Table(by_signature(&all))], details(&all)].concat()),
         });
-        let service = ServiceTable::new(&self.scenarios, checklist);
+        let service = ServiceTable::new(&summary.scenarios, checklist);
         let place = if service.is_comparison { 0 } else { sections.len() };
-        let curves = curves(&self.scenarios, checklist);
+        let curves = curves(&summary.scenarios, checklist);
         super::service::section(&service, &curves).into_iter().for_each(|section| sections.insert(place, section));
         sections.extend(unchecked(&all, checklist));
         sections.extend(of_scenarios(&[("Scenarios", &all)], triage.is_none()));
         let mut facts = facts(&all, pace);
         facts.splice(0..0, triage.and_then(Triage::counts).map(|counts| ("failures".to_owned(), counts)));
         let comment = triage.map(Triage::index).unwrap_or_default();
-        let mark = Mark::from(self.exit());
-        let verdict = (mark.tint(), format!("{}: {}", mark.word(), verdict::of_sweep(self)));
+        let mark = Mark::from(summary.exit());
+        let verdict = (mark.tint(), format!("{}: {}", mark.word(), verdict::of_sweep(summary)));
         Document { title: "Run".to_owned(), verdict, facts, sections, comment }
     }
 }
@@ -211,7 +211,7 @@ fn overview(all: &[&Tested]) -> Table {
     let mut all = all.to_vec();
     all.compact_sort_by_key(|tested| Reverse(tested.outcome.exit()));
     table.rows.extend(all.iter().map(|tested| {
-        let crate::text::Cell { text, tint } = result(tested);
+        let shaketable_text::text::Cell { text, tint } = result(tested);
         let coverage = &tested.coverage;
         vec![
             Cell::code(&tested.name),

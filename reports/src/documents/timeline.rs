@@ -5,10 +5,10 @@
 
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::time::{Instant, Span};
+use shaketable_text::cause::faults::built_in;
+use shaketable_text::results::summary::{Found, Tested};
 
-use crate::cause::faults::built_in;
 use crate::documents::format::{Interval, Kind, Part, Timeline};
-use crate::results::summary::{Found, Tested};
 
 /// Adds a timeline after the details of each violation.
 pub(super) fn with_timelines(parts: Vec<Part>, all: &[&Tested]) -> Vec<Part> {
@@ -82,10 +82,11 @@ fn instant(text: &str) -> Option<Instant> {
 
 #[cfg(test)]
 mod tests {
+    use shaketable_text::results::summary::{Example, Side};
+    use shaketable_text::text::Tint;
+
     use super::*;
     use crate::documents::format::{Document, Section};
-    use crate::results::summary::{Example, Side};
-    use crate::text::Tint;
 
     fn found(story: &[&str], faults: &[&str]) -> Found {
         let lines = |lines: &[&str]| lines.iter().map(|line| (*line).to_owned()).collect();

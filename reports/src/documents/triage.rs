@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::Map;
+use shaketable_text::results::checks::{Check, CheckResult};
+use shaketable_text::results::properties::{PropertyResult, by_severity};
+use shaketable_text::results::triage::{Binary, ExampleRun, Status, Triage, TriagedScenario};
+use shaketable_text::text::Tint;
+use shaketable_text::text::properties::{TRUNCATED, kind, label};
 
 use crate::documents::format::{Axis, Cell, Part, Plot, Section, Series, Table};
-use crate::results::checks::{Check, CheckResult};
-use crate::results::properties::{PropertyResult, by_severity};
-use crate::results::triage::{Binary, ExampleRun, Status, Triage, TriagedScenario};
-use crate::text::Tint;
-use crate::text::properties::{TRUNCATED, kind, label};
 
 /// The number of colours that a plot has.
 const MAX_SERIES: usize = 8;

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use shaketable_sim::base::sorted::Map;
+use shaketable_text::recording::{Event, LaneAt, LaneKind, Place, Recording};
 
 use super::view::{View, short};
-use crate::recording::{Event, LaneAt, LaneKind, Place, Recording};
 
 /// Maximum length of a line of text, in characters.
 const TEXT_MAX: usize = 48;
@@ -21,7 +21,7 @@ const TEXT_MAX: usize = 48;
 /// - Messages that were lost, dropped or held end in red.
 /// - Faults are orange octagons. The event that shows the violation is red.
 ///
-/// Long texts are cut. Best for few events: a [slice](crate::recording::Slice).
+/// Long texts are cut. Best for few events: a [slice](shaketable_text::recording::Slice).
 pub fn dot(recording: &Recording, places: &[Place]) -> String {
     let view = View::new(recording, places);
     let mut graph = Graph { view: &view, text: String::new(), edges: BTreeSet::new() };

@@ -1,9 +1,9 @@
 //! The operations of clients, as a table.
 
 use csv::Writer;
+use shaketable_text::recording::{Fate, Part, Place, Recording};
 
 use super::view::View;
-use crate::recording::{Fate, Part, Place, Recording};
 
 const COLUMNS: [&str; 9] =
     ["id", "client", "operation", "answer", "outcome", "invoked_ns", "returned_ns", "part", "order"];

@@ -1,11 +1,11 @@
 //! How much of a run the programs that draw exports can take, and which part they get.
 
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_text::recording::{Place, Recording};
+use shaketable_text::text::grouped;
 
 use super::mermaid::render;
 use super::view::View;
-use crate::recording::{Place, Recording};
-use crate::text::grouped;
 
 /// Mermaid's default `maxTextSize`, in UTF-16 code units. Beyond it, it draws an error message.
 const MERMAID_TEXT: usize = 50_000;

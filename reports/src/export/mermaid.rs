@@ -5,9 +5,9 @@
 use std::fmt::Write;
 
 use shaketable_sim::base::sorted::Set;
+use shaketable_text::recording::{Event, LaneAt, LaneKind, Place, Recording};
 
 use super::view::{View, short};
-use crate::recording::{Event, LaneAt, LaneKind, Place, Recording};
 
 /// Maximum length of a text, in characters.
 const TEXT_MAX: usize = 90;
@@ -21,7 +21,7 @@ const TEXT_MAX: usize = 90;
 /// - The event that shows the violation has a red background.
 ///
 /// Long texts are cut, and each has a line of its own. Best for few events: a
-/// [slice](crate::recording::Slice).
+/// [slice](shaketable_text::recording::Slice).
 pub fn mermaid(recording: &Recording, places: &[Place]) -> String {
     render(&View::new(recording, places))
 }

@@ -1,8 +1,8 @@
 //! Writes runs for other tools.
 //!
-//! Each function takes a [`Recording`](crate::recording::Recording) and the
-//! [selected](crate::recording::Recording::select) events, and produces the text that one tool
-//! reads.
+//! Each function takes a [`Recording`](shaketable_text::recording::Recording) and the
+//! [selected](shaketable_text::recording::Recording::select) events, and produces the text that
+//! one tool reads.
 //!
 //! | function | for | shows |
 //! |---|---|---|
@@ -26,18 +26,18 @@
 //! - Comma-separated values: any program; the first row has the names of the columns.
 //!
 //! [`mermaid()`] and [`dot()`] are for people, so they need few events: a
-//! [slice](crate::recording::Slice). A [`Limit`] says how much their readers and ShiViz can take.
+//! [slice](shaketable_text::recording::Slice). A [`Limit`] says how much their readers and ShiViz can take.
 //!
 //! Times are simulated, from the beginning of the run. The same recording and events give the same
 //! bytes.
 
-mod dot;
+pub mod dot;
 mod history;
 mod limit;
-mod mermaid;
+pub mod mermaid;
 pub mod metrics;
-mod perfetto;
-mod shiviz;
+pub mod perfetto;
+pub mod shiviz;
 #[cfg(test)]
 mod tests;
 mod view;

@@ -3,9 +3,9 @@
 use std::fmt::Write;
 
 use serde_json::{Map, Value, json};
+use shaketable_text::recording::{Event, LaneAt, Place, Recording};
 
 use super::view::{View, short};
-use crate::recording::{Event, LaneAt, Place, Recording};
 
 /// The regular expression with which ShiViz parses the output of [`shiviz()`].
 pub const SHIVIZ_PARSER: &str = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)";

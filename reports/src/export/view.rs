@@ -4,10 +4,9 @@ use std::cell::OnceCell;
 
 use shaketable_sim::base::text::truncate;
 use shaketable_sim::trace::json::{self, Object};
-
-use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Origin, Place, Recording, Violation};
-use crate::text::event_text::{content, event_sentence};
-use crate::text::visible;
+use shaketable_text::recording::{Change, Event, LaneAt, LaneKind, Lost, Origin, Place, Recording, Violation};
+use shaketable_text::text::event_text::{content, event_sentence};
+use shaketable_text::text::visible;
 
 /// Selected events of a recording.
 pub(super) struct View<'r> {

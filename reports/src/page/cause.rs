@@ -1,11 +1,11 @@
 //! The causal slice of a violation, for the header of a page.
 
 use serde_json::{Value, json};
+use shaketable_text::cause::contents::cut;
+use shaketable_text::cause::{Explanation, Lifeline, Mark, Request, Row, code, explain, rounded};
+use shaketable_text::recording::{Fate, Operation, Part, Recording};
 
 use super::performance::misses_bound;
-use crate::cause::contents::cut;
-use crate::cause::{Explanation, Lifeline, Mark, Request, Row, code, explain, rounded};
-use crate::recording::{Fate, Operation, Part, Recording};
 
 /// A longer result would push the faults out of view. Its event has all of it.
 const MAX_RESULT: usize = 48;

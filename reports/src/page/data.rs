@@ -4,10 +4,10 @@
 //! previous edit of the same kind, in zigzag encoding. `cluster.js` lists their meanings.
 
 use serde_json::{Value, json};
+use shaketable_text::recording::data::{Cell, ClusterData, Edit};
+use shaketable_text::recording::{Name, Place, Recording};
 
 use super::columns::{Columns, steps};
-use crate::recording::data::{Cell, ClusterData, Edit};
-use crate::recording::{Name, Place, Recording};
 
 /// The edits before the violation or the end whose versions and values are kept.
 const MAX_TEXTS: usize = 20_000;

@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use serde::Serialize;
 use shaketable_sim::trace::json;
+use shaketable_text::recording::Recording;
+use shaketable_text::recording::routine::is_log_record;
 
 use super::columns::steps;
-use crate::recording::Recording;
-use crate::recording::routine::is_log_record;
 
 /// Maximum number of lines. Browsers limit the height of the element that holds them.
 const MAX_LINES: usize = 500_000;

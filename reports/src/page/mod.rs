@@ -16,15 +16,15 @@ mod run;
 mod tests;
 mod traffic;
 
+use log::Log;
 use serde::Serialize;
 use serde_json::{Value, json};
-use shaketable_sim::base::time::Instant;
+use shaketable_text::recording::shown::{MAX_DETAILS, Shown};
+use shaketable_text::recording::{Place, Recording};
+use shaketable_text::results::diff::Difference;
+use shaketable_text::results::run_summary::RunSummary;
 
-use crate::recording::{Place, Recording};
-use crate::results::diff::Difference;
-use crate::results::run_summary::RunSummary;
 use columns::Columns;
-use log::Log;
 
 /// Maximum size of a page's data, in bytes. To reach it, details are left out of events that are
 /// far from the violation. A run with very many events exceeds it all the same. The viewer, the log
@@ -32,10 +32,7 @@ use log::Log;
 const MOST_BYTES: usize = 1_000_000;
 
 /// The usual compression ratio of details. Compressing more than can fit would waste time.
-const TYPICAL_RATIO: usize = 10;
-
-/// The most details that a page has of a run, in bytes before compression.
-pub const MAX_DETAILS: usize = MOST_BYTES * TYPICAL_RATIO;
+const TYPICAL_RATIO: usize = MAX_DETAILS / MOST_BYTES;
 
 /// The details that a page has of a run even if it becomes too large.
 const MIN_DETAILS: usize = 300_000;
@@ -48,38 +45,6 @@ const ATTEMPTS: usize = 3;
 
 /// The most faults and leaders that the summary lists.
 const MAX_TIMELINE: usize = 200;
-
-/// A run on a page.
-#[derive(Clone, Debug)]
-pub struct Shown<'a> {
-    /// The run.
-    pub recording: &'a Recording,
-    /// Name of the run in a comparison: `with the bug`.
-    pub name: String,
-    /// Command that reproduces the run.
-    pub reproduce: String,
-    /// The properties that were checked.
-    pub properties: Vec<Property>,
-}
-
-/// A property of a run.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Property {
-    /// Name of the property: `election-safety`.
-    pub name: String,
-    /// Description of the property.
-    pub doc: String,
-    /// Whether it was checked.
-    pub checked: bool,
-    /// When it was violated.
-    pub broken: Option<Instant>,
-}
-
-impl Property {
-    fn json(&self) -> Value {
-        json!({ "name": self.name, "doc": self.doc, "checked": self.checked, "broken": self.broken.map(|at| at.as_nanos()) })
-    }
-}
 
 #[derive(Serialize)]
 struct Header<'a> {

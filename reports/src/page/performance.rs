@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 use shaketable_sim::plan::bound::{BOUND, BOUNDS};
-
-use crate::recording::Violation;
+use shaketable_text::recording::Violation;
 
 /// The figures whose limit the plot of latencies shows.
 const LATENCIES: [&str; 6] = ["p50", "p90", "p99", "p99.9", "p100", "mean-latency"];

@@ -2,12 +2,14 @@
 
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
+use shaketable_text::cause::{faults, lanes};
+use shaketable_text::recording::shown::{Property, Shown};
+use shaketable_text::recording::{
+    Change, Event, Fate, Lane, LaneKind, Lost, Operation, Part, Place, Recording, Stop, Table,
+};
 
 use super::columns::{Columns, steps};
 use super::performance::performance;
-use super::{Property, Shown};
-use crate::cause::{faults, lanes};
-use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Operation, Part, Place, Recording, Stop, Table};
 
 /// The most cut links on a page. The faults before those have only their description.
 const MAX_LINKS: usize = 100_000;
@@ -55,7 +57,7 @@ pub(super) fn run<'a>(shown: &Shown<'a>, details: &[bool], columns: &mut Columns
         "values": recording.values.words(),
         "faults": faults(recording),
         "down": down(recording),
-        "properties": shown.properties.iter().map(Property::json).collect::<Vec<_>>(),
+        "properties": shown.properties.iter().map(property_json).collect::<Vec<_>>(),
         "truncated": recording.omitted.count + details.iter().zip(&recording.events).filter(|(kept, event)| !**kept && !event.detail.is_empty()).count(),
         "columns": all_columns(recording, detail, columns),
     });
@@ -87,7 +89,7 @@ fn violation(recording: &Recording) -> Option<Value> {
 
 fn faults(recording: &Recording) -> Vec<Value> {
     let mut room = MAX_LINKS;
-    let fault = |band: &crate::recording::Band| {
+    let fault = |band: &shaketable_text::recording::Band| {
         let links = faults::cut_links(recording, band).filter(|_| room > 0).unwrap_or_default();
         room = room.saturating_sub(links.len());
         json!({
@@ -106,7 +108,7 @@ fn faults(recording: &Recording) -> Vec<Value> {
 }
 
 fn down(recording: &Recording) -> Vec<Value> {
-    let down = |down: &crate::recording::Down| {
+    let down = |down: &shaketable_text::recording::Down| {
         let why = match down.why {
             Stop::Crash => "crash",
             Stop::Pause => "pause",
@@ -213,4 +215,8 @@ fn all_columns(recording: &Recording, detail: Vec<u64>, columns: &mut Columns) -
         ("lost_label", &mut lost(|lost| u64::from(lost.label.0) + 1)),
         ("lost_why", &mut lost(|_| 0)),
     ])
+}
+
+fn property_json(Property { name, doc, checked, broken }: &Property) -> Value {
+    json!({ "name": name, "doc": doc, "checked": checked, "broken": broken.map(|at| at.as_nanos()) })
 }

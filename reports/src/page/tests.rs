@@ -4,10 +4,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
+use shaketable_text::recording::Reader;
+use shaketable_text::recording::shown::Property;
+use shaketable_text::results::diff::difference;
 
 use super::*;
-use crate::recording::Reader;
-use crate::results::diff::difference;
 
 fn run(events: u64, filler: usize) -> Recording {
     run_with_effects(events, filler, &[])

@@ -2,10 +2,10 @@
 //! which may be omitted. `reports/viewer/types.d.ts` describes the format.
 
 use serde_json::{Value, json};
+use shaketable_text::recording::Table;
+use shaketable_text::traffic::{Endpoints, Exchange, Moment, Part, Traffic};
 
 use super::columns::{Columns, steps};
-use crate::recording::Table;
-use crate::traffic::{Endpoints, Exchange, Moment, Part, Traffic};
 
 /// Returns the traffic for the header of its block, and adds its numbers to `columns`.
 pub(super) fn traffic(traffic: &Traffic, columns: &mut Columns) -> Value {

@@ -1,5 +1,8 @@
 //! Finds the scenario files of this package. The build script also includes this module.
 
+// It reads the checkout.
+#![allow(clippy::disallowed_types, clippy::disallowed_methods)]
+
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 

@@ -1,20 +1,22 @@
 //! The shipped program: registers the protocols of this repository, like users register theirs.
 
+use shaketable_core::registry::Registry;
+use shaketable_core::scenario::tables::{Embedded, ScenarioTexts};
+
 use crate::program::Program;
-use crate::scenario::tables::{Embedded, ScenarioTexts};
 
 #[cfg(not(embeds_scenarios))]
 mod files;
 
 /// Returns the program with all protocols of this repository.
 pub fn shipped() -> Program {
-    let program = Program::new().called("shaketable");
-    let protocols = shaketable_protocols::all();
-    let count = protocols.len();
-    let mut program = protocols.into_iter().fold(program, Program::protocol);
-    program.shipped = count;
-    program.carried = Embedded::Deferred(scenarios);
-    program
+    let registry = Registry {
+        called: Some("shaketable".to_owned()),
+        carried: Embedded::Deferred(scenarios),
+        is_unoptimized: cfg!(unoptimized),
+        ..Registry::with_shipped(shaketable_all_protocols::all())
+    };
+    shaketable_test::Program::from(registry).into()
 }
 
 /// Returns the scenarios of this repository, with their names as examples.
@@ -34,39 +36,4 @@ fn scenarios() -> ScenarioTexts {
             .filter_map(|(name, file)| Some((&*name.leak(), &*std::fs::read_to_string(file).ok()?.leak())));
         Vec::leak(texts.collect())
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use shaketable_protocols::raft;
-    use shaketable_sim::spec::counter::Counter;
-
-    use super::*;
-
-    #[test]
-    fn an_own_workload_named_queue_hides_the_shipped_one() {
-        let custom =
-            raft::descriptor().workload::<Counter>("queue", "mine", &[], |_| unreachable!("it is only registered"));
-        let tables = Program::new().protocol(custom).tables();
-        let named = tables.workloads.iter().filter(|workload| workload.name == "queue");
-        assert_eq!(named.map(|workload| workload.reads_answers()).collect::<Vec<_>>(), [true]);
-    }
-
-    #[test]
-    fn a_protocol_of_ones_own_replaces_a_shipped_one_of_its_name() {
-        let mut mine = raft::descriptor();
-        (mine.name, mine.doc) = ("queue", "mine");
-        let tables = shipped().protocol(mine).tables();
-        let named: Vec<&str> = tables.protocols.iter().filter(|one| one.name == "queue").map(|one| one.doc).collect();
-        assert_eq!((named, tables.protocols.len()), (vec!["mine"], shaketable_protocols::all().len()));
-    }
-
-    #[test]
-    fn an_own_workload_replaces_the_shipped_protocols_that_use_its_name() {
-        let custom = raft::descriptor()
-            .workload::<Counter>("word-count", "mine", &[], |_| unreachable!("it is only registered"));
-        let tables = shipped().protocol(custom).tables();
-        assert!(tables.protocols.iter().all(|protocol| protocol.name != "mapreduce"));
-        assert_eq!(tables.protocols.len(), shaketable_protocols::all().len() - 1);
-    }
 }

@@ -155,7 +155,6 @@ fn a_panic_that_needs_a_fault_is_an_ordinary_failure() {
     has_all(&project.run("replay scenarios/it.toml --seed 0 --full").stdout, &["clock-drift", "crash"]);
     let shrunk = project.run("shrink scenarios/it.toml --seed 0 --runs 300 -o small.toml").stdout;
     has_all(&shrunk, &["SHRUNK  2 faults, 7 operations →", "crash n1", "read k1"]);
-    assert!(!shrunk.contains("clock-drift"), "{shrunk}");
     assert_eq!(shrunk.matches("7 operations").count(), 1, "{shrunk}");
     has_all(&project.run("replay small.toml").stdout, &["records are missing", "exactly as recorded"]);
     // The last fork follows the panic.

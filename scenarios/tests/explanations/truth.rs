@@ -3,8 +3,8 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use shaketable_reports::explanation_json;
-use shaketable_reports::recording::Reader;
+use shaketable_text::explanation_json;
+use shaketable_text::recording::Reader;
 
 use super::claims::Claims;
 use super::model::{Trace, items, text};

@@ -41,7 +41,7 @@ fn variants(text: &str) -> [(&'static str, String); 4] {
 #[test]
 #[ignore = "nightly"]
 fn a_bug_that_shows_after_the_heal_is_caught_however_its_scenario_ends_sampled() {
-    let (protocols, folder) = (shaketable_protocols::all(), folder("endings"));
+    let (protocols, folder) = (shaketable_all_protocols::all(), folder("endings"));
     let mut cases = Vec::new();
     for path in files(&["scenarios/negative"], ".toml") {
         let text = std::fs::read_to_string(&path).expect("text");

@@ -9,7 +9,7 @@ use crate::common::ROOT;
 /// Returns the file name and text of each variant. Each still expects its bug to be caught.
 pub(crate) fn variants() -> Vec<(String, String)> {
     let mut variants = Vec::new();
-    for protocol in shaketable_protocols::all() {
+    for protocol in shaketable_all_protocols::all() {
         for bug in &protocol.bugs {
             let name = format!("{}-{}", protocol.name, bug.name);
             let path = format!("{ROOT}/scenarios/negative/directed/{name}.toml");

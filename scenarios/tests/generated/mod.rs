@@ -77,7 +77,7 @@ fn run(path: &str, out: &std::path::Path) -> (Option<i32>, String) {
 fn a_correct_protocol_is_never_blamed_sampled() {
     let (count, first) =
         (variable("VERDICT_SCENARIOS").unwrap_or(scaled(68, 260)), variable("VERDICT_SEED").unwrap_or(0));
-    let (mut protocols, folder) = (shaketable_protocols::all(), folder("generated"));
+    let (mut protocols, folder) = (shaketable_all_protocols::all(), folder("generated"));
     if let Ok(names) = std::env::var("VERDICT_PROTOCOLS") {
         protocols.retain(|protocol| names.split(',').any(|name| name == protocol.name));
     }

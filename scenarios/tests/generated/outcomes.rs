@@ -68,7 +68,7 @@ fn assert_text(text: &str, tally: &Tally) {
 
 /// Returns a generated scenario. Two in three also get a fault or a bound that divides their seeds.
 fn varied(seed: u64) -> String {
-    let protocols = shaketable_protocols::all().leak();
+    let protocols = shaketable_all_protocols::all().leak();
     let text = scenario::generate(&protocols[(seed / 3 % 5) as usize], seed);
     let kept = text.lines().filter(|line| !line.starts_with("seeds ")).flat_map(|line| [line, "\n"]);
     let extra = [

@@ -39,7 +39,7 @@ fn case_of(report: &Json, check: &str) -> String {
 
 #[test]
 fn the_default_hunt_reaches_every_milestone_of_every_protocol_sampled() {
-    for protocol in shaketable_protocols::all().into_iter().step_by(scaled(5, 1)) {
+    for protocol in shaketable_all_protocols::all().into_iter().step_by(scaled(5, 1)) {
         let scenario = format!("protocol = \"{}\"\n", protocol.name);
         let is_complete = |report: &Json| report["unreached"][0]["milestones"].as_array().is_some_and(Vec::is_empty);
         let report = hunt_until(&format!("milestones-{}", protocol.name), &scenario, is_complete);

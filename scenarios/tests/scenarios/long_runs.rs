@@ -7,7 +7,6 @@ mod plans;
 
 use std::collections::BTreeSet;
 
-use plans::{args, every, heal, plan, run, target};
 use shaketable_sim::base::id::{ClientId, OpId};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Span};
@@ -19,8 +18,10 @@ use shaketable_sim::protocol::ProtocolType;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
 
+use plans::{args, every, heal, plan, run, target};
+
 fn protocol(name: &str) -> ProtocolType {
-    shaketable_protocols::all().into_iter().find(|protocol| protocol.name == name).expect("a built-in protocol")
+    shaketable_all_protocols::all().into_iter().find(|protocol| protocol.name == name).expect("a built-in protocol")
 }
 
 /// Returns a plan with a crash every two seconds, and a heal.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::Value;
-use shaketable_protocols::all;
+use shaketable_all_protocols::all;
 
 use crate::common::{Output, file, folder, shaketable};
 use crate::scale::scaled;

@@ -14,7 +14,7 @@ use crate::base::time::{Instant, Span};
 use crate::facts::{Command, Fact};
 use crate::machine::clock::Clock;
 use crate::machine::network::Backlog;
-use crate::node::flow::{Admission, Load};
+use crate::node::flow::{Admission, Load, Overload};
 use crate::node::{Ctx, DiskError, Effect, EffectOf, Node, Op, Recovered, Ret};
 
 /// The readings of a machine's two clocks.
@@ -113,7 +113,7 @@ pub struct Driver<N: Node> {
     backlogs: Vec<Backlog>,
     admission: Admission,
     /// Whether the request that the node is handling has found it overloaded.
-    is_overloaded: bool,
+    overload: Option<Overload>,
 }
 
 /// The uptime of an event, and its place among those of that time.
@@ -164,7 +164,7 @@ impl<N: Node> Driver<N> {
             is_halted: false,
             backlogs: vec![Backlog::default(); nodes],
             admission: Admission::default(),
-            is_overloaded: false,
+            overload: None,
         }
     }
 
@@ -231,9 +231,9 @@ impl<N: Node> Driver<N> {
             Event::Input(Input::Request(id, op)) => {
                 let now = Instant::ZERO + time.uptime;
                 let has_backlog = self.backlogs.iter().any(|backlog| backlog.bytes(now) > 0);
-                self.is_overloaded = self.admission.on_request(id, has_backlog, Span::ZERO, now);
+                self.overload = self.admission.on_request(id, has_backlog, Span::ZERO, now);
                 self.run(time, |node, ctx| node.on_request(id, op, ctx));
-                self.is_overloaded = false;
+                self.overload = None;
             }
             Event::Input(Input::Connected(peer)) => self.on_connection(time, peer, true),
             Event::Input(Input::Disconnected(peer)) => self.on_connection(time, peer, false),
@@ -335,7 +335,7 @@ impl<N: Node> Driver<N> {
         let ((clock, now), mut effects) = (time.clock(), Vec::new());
         let ctx = Ctx::new(self.me, self.nodes, now, &mut self.rng, &mut effects);
         let sizes = Sizes::new(None);
-        let load = Load { backlogs: &self.backlogs, sizes: Some(&sizes), is_overloaded: self.is_overloaded };
+        let load = Load { backlogs: &self.backlogs, sizes: Some(&sizes), overload: self.overload };
         handler(&mut self.node, &mut ctx.with_clock(&clock).with_load(load));
         self.effects = effects.into();
     }

@@ -33,7 +33,16 @@ pub(crate) struct Load<'a> {
     pub(crate) backlogs: &'a [Backlog],
     /// `None` if values have no size, so that no batch can be large.
     pub(crate) sizes: Option<&'a Sizes>,
-    pub(crate) is_overloaded: bool,
+    pub(crate) overload: Option<Overload>,
+}
+
+/// Where the requests of an overloaded node wait.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Overload {
+    /// For its own link or processor.
+    Own,
+    /// Behind its backlogs to some peers.
+    Peers,
 }
 
 /// Returns the number of leading items that make one batch.
@@ -86,7 +95,17 @@ impl<N: Node> Ctx<'_, N> {
     /// [`Node::on_request`].
     #[inline]
     pub fn is_overloaded(&self) -> bool {
-        self.load.is_overloaded
+        self.load.overload.is_some()
+    }
+
+    /// Does the same for a request that needs the answers of `needed` of these nodes. A backlog to
+    /// other nodes does not delay it, so a few stalled peers cause no refusals for all keys.
+    pub fn is_overloaded_for(&self, nodes: impl IntoIterator<Item = NodeId>, needed: usize) -> bool {
+        match self.load.overload {
+            None => false,
+            Some(Overload::Own) => true,
+            Some(Overload::Peers) => nodes.into_iter().filter(|&node| self.backlog(node) == 0).count() < needed,
+        }
     }
 
     /// Returns `false` in a simulation without a limited capacity.
@@ -113,16 +132,23 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
-    /// Takes a request, and returns whether it finds the node overloaded. `client_queue` is the
+    /// Takes a request, and returns the overload that it finds, if any. `client_queue` is the
     /// time for which requests or responses wait for the node's link or processor.
-    pub(crate) fn on_request(&mut self, id: RequestId, has_backlog: bool, client_queue: Span, now: Instant) -> bool {
+    pub(crate) fn on_request(
+        &mut self,
+        id: RequestId,
+        has_backlog: bool,
+        client_queue: Span,
+        now: Instant,
+    ) -> Option<Overload> {
         self.streak = if has_backlog || client_queue > Span::ZERO { self.streak.saturating_add(1) } else { 0 };
         while self.open.pop_front_if(|(_, since)| now.since(*since) > ABANDONED).is_some() {}
         let oldest = self.open.front().map_or(Span::ZERO, |(_, since)| now.since(*since));
         if id.attempt == 1 || self.open.iter().all(|(open, _)| open.op != id.op) {
             self.open.push_back((id, now));
         }
-        self.streak >= STANDING_BACKLOG && oldest.max(client_queue) > TARGET_DELAY
+        let is_overloaded = self.streak >= STANDING_BACKLOG && oldest.max(client_queue) > TARGET_DELAY;
+        is_overloaded.then_some(if client_queue > TARGET_DELAY { Overload::Own } else { Overload::Peers })
     }
 
     /// The node has sent a result, or has only rejected this attempt.
@@ -177,7 +203,7 @@ mod tests {
         (1..=20).find(|&seq| {
             let id = RequestId { op: OpId { client: ClientId::at(0), seq }, attempt: 1 };
             let now = Instant::ZERO + Span::millis(50).times(seq.into());
-            let is_overloaded = admission.on_request(id, has_backlog(seq), client_queue, now);
+            let is_overloaded = admission.on_request(id, has_backlog(seq), client_queue, now).is_some();
             if responds {
                 admission.on_response(id, true);
             }

@@ -14,6 +14,9 @@ use crate::faults::{Action, LinkRule};
 use crate::judge::{Bottleneck, Resource};
 use crate::machine::network::{Route, Side};
 
+/// The most events of an inbox that show its contents. That of a slow node can grow without limit.
+const MAX_SAMPLE: usize = 256;
+
 impl Core<'_> {
     /// Queues the arrival of a message that has just been sent. It would arrive `at` this time if
     /// the bandwidth had no limit.
@@ -143,7 +146,10 @@ impl Core<'_> {
                 let transfers = self.network.transfers().filter(|it| it.sides().any(|own: Side| own == side));
                 return transfers.map(|transfer| (transfer.kind, transfer.route.from, transfer.size)).collect();
             }
-            Resource::Processor(node) => Vec::from_iter(self.machines[node.index()].inbox.iter().copied()),
+            Resource::Processor(node) => {
+                let inbox = &self.machines[node.index()].inbox;
+                Vec::from_iter(inbox.iter().step_by(inbox.len() / MAX_SAMPLE + 1).copied())
+            }
             Resource::Link(from, to) => {
                 self.queue.events().filter(|event| self.route_of(event) == Some(Route { from, to })).collect()
             }

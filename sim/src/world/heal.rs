@@ -12,6 +12,7 @@
 //! Without a heal, faults that end now and then by themselves would hide a cluster that has
 //! deadlocked.
 
+use super::machine::BUSY;
 use super::{Core, Event};
 use crate::base::id::NodeId;
 use crate::base::time::{Instant, Span};
@@ -78,7 +79,10 @@ impl Core<'_> {
             None if fault.permanent => None,
             None => (fault.is_constant(action) && self.waits.has_pending_requests()).then_some(Instant::MAX),
         };
-        let last = self.injector.in_force().filter_map(until).max();
+        // A handler that a fault has slowed down can outlast that fault.
+        let has_stall = self.machines.iter().any(|it| it.up && it.paused.contains(&BUSY) && it.processor.is_empty());
+        let stall = (has_stall && is_measuring).then_some(Instant::MAX);
+        let last = self.injector.in_force().filter_map(until).chain(stall).max();
         let Some(last) = last.filter(|_| self.plan.finishes_faults) else { return false };
         let is_open_ended = |fault: &InjectedFault| !fault.permanent && fault.lasting.is_none();
         let ended = self.injector.in_force().filter(|(_, it, action)| is_open_ended(it) && !it.is_constant(action));

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use crate::base::id::{NodeId, RequestId};
 use crate::base::slab::Handle;
 use crate::base::time::{Instant, Span};
-use crate::node::flow::Admission;
+use crate::node::flow::{Admission, Overload};
 
 #[derive(Clone, Default)]
 pub(super) struct Intake {
@@ -16,8 +16,8 @@ pub(super) struct Intake {
     /// How long the request that has just left the inbox has waited.
     request_wait: Span,
     admission: Admission,
-    /// Whether the request that the node is handling has found it overloaded.
-    is_overloaded: bool,
+    /// The overload that the request that the node is handling has found.
+    overload: Option<Overload>,
 }
 
 /// A message that waits for the processor.
@@ -56,17 +56,17 @@ impl Intake {
     /// requests or responses wait for the node's link.
     pub(super) fn begin_request(&mut self, id: RequestId, has_backlog: bool, link_queue: Span, now: Instant) {
         let client_queue = link_queue.max(std::mem::take(&mut self.request_wait));
-        self.is_overloaded = self.admission.on_request(id, has_backlog, client_queue, now);
+        self.overload = self.admission.on_request(id, has_backlog, client_queue, now);
     }
 
     #[inline]
     pub(super) fn end_request(&mut self) {
-        self.is_overloaded = false;
+        self.overload = None;
     }
 
     #[inline]
-    pub(super) fn is_overloaded(&self) -> bool {
-        self.is_overloaded
+    pub(super) fn overload(&self) -> Option<Overload> {
+        self.overload
     }
 
     pub(super) fn on_response(&mut self, id: RequestId, is_result: bool) {

@@ -11,22 +11,22 @@ use shaketable_sim::plan::Plan;
 
 use super::placement::{Member, Rack};
 
-pub(crate) mod params;
+pub mod params;
 mod shares;
 mod table;
 #[cfg(test)]
 mod tests;
 
 use params::Settings;
-pub(crate) use table::Table;
+pub use table::Table;
 
 /// The descriptions of the targets that [`Layout::named`] resolves.
-pub(crate) const REPLICAS_TARGET: &str = "the replicas of key N; during a transfer of `ring`, the old and the new ones";
-pub(crate) const RACK_TARGET: &str = "the nodes of rack N, counted from 1";
+pub const REPLICAS_TARGET: &str = "the replicas of key N; during a transfer of `ring`, the old and the new ones";
+pub const RACK_TARGET: &str = "the nodes of rack N, counted from 1";
 
 /// How keys are placed on the members of a cluster.
 #[derive(Clone)]
-pub(crate) struct Layout {
+pub struct Layout {
     settings: Rc<Settings>,
     /// The tables in use. Each is a pure function of its members, so the nodes of a run share it.
     tables: Rc<RefCell<Vec<Weak<Table>>>>,
@@ -34,12 +34,12 @@ pub(crate) struct Layout {
 
 impl Layout {
     /// Builds the layout from the values of [`params`] and of `replicas`.
-    pub(crate) fn from_args(args: &Args) -> Layout {
+    pub fn from_args(args: &Args) -> Layout {
         Layout { settings: Rc::new(Settings::from_args(args)), tables: Rc::default() }
     }
 
     /// Sets the keys over which the loads are bounded.
-    pub(crate) fn for_plan(&self, plan: &Plan) -> Layout {
+    pub fn for_plan(&self, plan: &Plan) -> Layout {
         self.with_keys(plan.clients.keys())
     }
 
@@ -49,7 +49,7 @@ impl Layout {
     }
 
     /// Returns the placement of keys on these nodes, which are in ascending order.
-    pub(crate) fn table(&self, nodes: &[NodeId]) -> Rc<Table> {
+    pub fn table(&self, nodes: &[NodeId]) -> Rc<Table> {
         let mut tables = self.tables.borrow_mut();
         tables.retain(|table| table.strong_count() > 0);
         let known = tables.iter().filter_map(Weak::upgrade).find(|table| table.has_members(nodes));
@@ -70,7 +70,7 @@ impl Layout {
     }
 
     /// Returns the nodes that the target `rack(N)` or `replicas(kN)` means among so many.
-    pub(crate) fn named(&self, name: &str, nodes: usize, replicas: &dyn Fn(Key) -> Rc<[NodeId]>) -> Vec<NodeId> {
+    pub fn named(&self, name: &str, nodes: usize, replicas: &dyn Fn(Key) -> Rc<[NodeId]>) -> Vec<NodeId> {
         let argument = |function: &str| name.strip_prefix(function)?.strip_suffix(')');
         if let Some(rack) = argument("rack(").and_then(|rack| rack.parse::<usize>().ok()) {
             return NodeId::all(nodes).filter(|node| usize::from(self.member(*node).rack.0) + 1 == rack).collect();

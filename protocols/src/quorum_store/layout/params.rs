@@ -4,12 +4,12 @@ use shaketable_sim::param::{Args, Param, ParamError, Shape, Value};
 use shaketable_sim::plan::Plan;
 
 /// The size of the largest cluster.
-pub(crate) const MAX_NODES: usize = 1_000;
+pub const MAX_NODES: usize = 1_000;
 
 /// The most virtual nodes of a whole ring. Each takes 16 bytes, and a place in every trace.
 const MAX_TOKENS: u64 = 2_000_000;
 
-pub(crate) const PLACEMENT: Param = Param::choice(
+pub const PLACEMENT: Param = Param::choice(
     "placement",
     &[
         ("ring", "consistent hashing with virtual nodes"),
@@ -22,37 +22,37 @@ pub(crate) const PLACEMENT: Param = Param::choice(
     "algorithm that assigns keys to nodes",
 );
 
-pub(crate) const VIRTUAL_NODES: Param =
+pub const VIRTUAL_NODES: Param =
     Param::count("virtual-nodes", 1..=1_024, 16, "number of virtual nodes (ring positions) per node of weight 1");
 
-pub(crate) const RACKS: Param = Param::count(
+pub const RACKS: Param = Param::count(
     "racks",
     1..=100,
     100,
     "number of racks; nodes are assigned round-robin, and replicas are spread across racks",
 );
 
-pub(crate) const WEIGHTS: Param = Param::optional(
+pub const WEIGHTS: Param = Param::optional(
     "weights",
     Shape::Integers(1, 100),
     "relative capacities of the nodes, counted from n1; a shorter list is repeated (if unset, all are equal)",
 );
 
-pub(crate) const LOAD_FACTOR: Param = Param::optional(
+pub const LOAD_FACTOR: Param = Param::optional(
     "load-factor",
     Shape::Decimal(1_000, 10_000),
     "with `placement = \"bounded\"`, the maximum number of keys on a node, as a multiple of the number that the node \
      should have according to its weight (if unset, 1.25)",
 );
 
-pub(crate) const PLACEMENT_SEED: Param = Param::optional(
+pub const PLACEMENT_SEED: Param = Param::optional(
     "placement-seed",
     Shape::Counts(0, 1_000_000),
     "selects the positions of virtual nodes and keys on the ring. With a range, each seed of a sweep takes the next \
      value. By default, the value is 0, and hunts vary it",
 );
 
-pub(crate) const KEY_SEED: Param = Param::optional(
+pub const KEY_SEED: Param = Param::optional(
     "key-seed",
     Shape::Count(0, 1_000_000),
     "selects only the positions of keys, and so their replicas on a given ring (if unset, it is `placement-seed`)",

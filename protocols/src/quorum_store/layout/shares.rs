@@ -17,7 +17,7 @@ const KEY: u64 = 1 << 32;
 
 impl Layout {
     /// Returns the shares of the members of `last`, in a cluster that began with `first` members.
-    pub(crate) fn shares(&self, first: usize, last: &Table) -> Vec<KeyShare> {
+    pub fn shares(&self, first: usize, last: &Table) -> Vec<KeyShare> {
         if self.settings.kind == Kind::Bounded && self.settings.keys != SAMPLE as usize {
             // This placement depends on the keys, and those of the clients may be very few.
             let (sampled, members) = (self.with_keys(SAMPLE as usize), last.members.iter().map(|member| member.node));

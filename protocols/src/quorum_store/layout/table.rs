@@ -18,7 +18,7 @@ use crate::quorum_store::placement::{Member, Placement, Point};
 /// Pairs of a node that gains a key, and an old replica of that key.
 type Transfers = BTreeSet<(NodeId, NodeId)>;
 
-pub(crate) struct Table {
+pub struct Table {
     pub(super) members: Vec<Member>,
     pub(super) settings: Rc<Settings>,
     pub(super) placement: Box<dyn Placement>,
@@ -57,12 +57,12 @@ impl Table {
         self.members.iter().map(|member| &member.node).eq(nodes)
     }
 
-    pub(crate) fn point(&self, key: Key) -> Point {
+    pub fn point(&self, key: Key) -> Point {
         point(&self.settings, key)
     }
 
     /// Returns the N replicas of a key, the most preferred first.
-    pub(crate) fn replicas(&self, key: Key) -> Rc<[NodeId]> {
+    pub fn replicas(&self, key: Key) -> Rc<[NodeId]> {
         Rc::clone(self.replicas.borrow_mut().get_or_insert_with(key, || self.place(self.point(key))))
     }
 
@@ -77,7 +77,7 @@ impl Table {
     }
 
     /// Returns all members in their order of preference for a key. Its replicas come first.
-    pub(crate) fn preferences(&self, key: Key) -> Rc<[NodeId]> {
+    pub fn preferences(&self, key: Key) -> Rc<[NodeId]> {
         Rc::clone(self.preferences.borrow_mut().get_or_insert_with(key, || {
             let (replicas, all) = (self.replicas(key), self.placement.place(self.point(key), self.members.len()));
             replicas.iter().copied().chain(all.into_iter().filter(|node| !replicas.contains(node))).collect()
@@ -100,7 +100,7 @@ impl Table {
     }
 
     /// Returns the position and the owner of each virtual node, if there are any.
-    pub(crate) fn tokens(&self) -> impl Iterator<Item = (u64, NodeId)> {
+    pub fn tokens(&self) -> impl Iterator<Item = (u64, NodeId)> {
         self.placement.ring().into_iter().flat_map(Ring::tokens)
     }
 }

@@ -9,29 +9,29 @@ use shaketable_sim::base::time::Span;
 
 /// For how many ticks each session has been silent.
 #[derive(Clone, Debug)]
-pub(crate) struct Expiry<S = u64> {
+pub struct Expiry<S = u64> {
     silent: Map<S, u32>,
 }
 
 impl Expiry {
     /// Number of ticks in a timeout.
-    pub(crate) const TICKS: u32 = 5;
+    pub const TICKS: u32 = 5;
 
     /// Returns the time between two ticks.
-    pub(crate) fn interval(timeout: Span) -> Span {
+    pub fn interval(timeout: Span) -> Span {
         Span::nanos(timeout.as_nanos().div_ceil(u64::from(Self::TICKS)))
     }
 }
 
 impl<S: Ord + Copy> Expiry<S> {
     /// Returns the table of a new leader.
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Expiry { silent: Map::new() }
     }
 
     /// Gives a session its whole time again, unless it is overdue: then its end may have been
     /// proposed. Returns whether it was renewed.
-    pub(crate) fn renew(&mut self, session: S) -> bool {
+    pub fn renew(&mut self, session: S) -> bool {
         let renewed = !self.is_overdue(session);
         if renewed {
             self.silent.remove(&session);
@@ -40,13 +40,13 @@ impl<S: Ord + Copy> Expiry<S> {
     }
 
     /// Returns whether a session has been silent for a whole timeout.
-    pub(crate) fn is_overdue(&self, session: S) -> bool {
+    pub fn is_overdue(&self, session: S) -> bool {
         self.silent.get(&session).is_some_and(|ticks| *ticks > Expiry::TICKS)
     }
 
     /// Counts a tick for the sessions that are open, and forgets all others. Returns those that
     /// have become overdue by it.
-    pub(crate) fn tick(&mut self, open: impl Iterator<Item = S>) -> Vec<S> {
+    pub fn tick(&mut self, open: impl Iterator<Item = S>) -> Vec<S> {
         self.silent = open.map(|session| (session, self.silent.get(&session).map_or(1, |ticks| ticks + 1))).collect();
         self.silent.iter().filter(|(_, ticks)| **ticks == Expiry::TICKS + 1).map(|(session, _)| *session).collect()
     }

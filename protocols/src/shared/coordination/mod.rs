@@ -5,6 +5,6 @@ mod agents;
 mod expiry;
 mod watches;
 
-pub(crate) use agents::Agents;
-pub(crate) use expiry::Expiry;
-pub(crate) use watches::Watches;
+pub use agents::Agents;
+pub use expiry::Expiry;
+pub use watches::Watches;

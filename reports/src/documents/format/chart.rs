@@ -2,9 +2,10 @@
 
 use std::fmt::Write;
 
+use shaketable_text::text::chart::Chart;
+
 use super::escape::escaped;
 use super::plot::{ANY, dashes, legend};
-use crate::text::chart::Chart;
 
 /// Size of the chart and of its margins, in units of the SVG.
 const WIDTH: u64 = 400;

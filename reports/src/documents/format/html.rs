@@ -2,9 +2,10 @@
 
 use std::fmt::Write;
 
+use shaketable_text::text::{Tint, grouped};
+
 use super::escape::escaped;
 use super::{Bar, Cell, Details, Document, Part, Section, Table, plot, timeline};
-use crate::text::{Tint, grouped};
 
 const ANY: &str = "a string takes any text";
 

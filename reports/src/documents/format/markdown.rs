@@ -2,8 +2,9 @@
 
 use std::fmt::Write;
 
+use shaketable_text::text::{Tint, grouped};
+
 use super::{Cell, Details, Document, Part, Section, Table, printable};
-use crate::text::{Tint, grouped};
 
 const ANY: &str = "a string takes any text";
 

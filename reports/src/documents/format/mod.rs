@@ -11,12 +11,12 @@ mod plot;
 mod timeline;
 
 use shaketable_sim::base::time::Span;
+use shaketable_text::text::chart::Chart;
+use shaketable_text::text::{Tint, counted, grouped, long_span};
 
-use crate::text::chart::Chart;
-use crate::text::{Tint, counted, grouped, long_span};
-
-pub(crate) use crate::text::scale::logarithm;
 pub(crate) use plot::{Axis, Plot, Series, Unit};
+pub(crate) use shaketable_text::text::report_block::Details;
+pub(crate) use shaketable_text::text::scale::logarithm;
 pub(crate) use timeline::{Interval, Kind, Timeline};
 
 /// Maximum number of failures shown with all details. There is a command that shows the others.
@@ -67,17 +67,6 @@ pub(crate) enum Part {
     Charts(Vec<Chart>),
     Details(Details),
     Timeline(Timeline),
-}
-
-/// Details of a failure, which can be folded.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Details {
-    pub(crate) tint: Tint,
-    pub(crate) title: String,
-    /// Text that is already wrapped, as for a terminal.
-    pub(crate) text: String,
-    /// Page that shows the run.
-    pub(crate) page: Option<String>,
 }
 
 /// A table with a heading for each column.

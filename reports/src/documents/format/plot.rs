@@ -3,12 +3,11 @@
 use std::fmt::Write;
 
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_text::text::scale::{Scale, TICKS};
+use shaketable_text::text::service::duration;
+use shaketable_text::text::{grouped, percent};
 
 use super::escape::escaped;
-
-use crate::text::scale::{Scale, TICKS};
-use crate::text::service::duration;
-use crate::text::{grouped, percent};
 
 pub(super) const ANY: &str = "a string takes any text";
 

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 use shaketable_sim::base::time::{Instant, Span};
+use shaketable_text::text::visible;
 
 use super::Metrics;
 use super::catalogue::{Kind, Metric};
 use super::decimal::Decimal;
-use crate::text::visible;
 
 impl Metrics<'_> {
     /// Writes all scrapes as OpenMetrics, for `promtool tsdb create-blocks-from openmetrics`. The

@@ -4,12 +4,12 @@ use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::{Map, Set};
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::trace::json;
+use shaketable_text::collect::CollectSorted;
+use shaketable_text::recording::{Fate, LaneAt, LaneKind, Name, Recording};
 
 use super::catalogue::{self as metric, Metric};
 use super::decimal::Decimal;
-use crate::collect::CollectSorted;
 use crate::export::history::fate;
-use crate::recording::{Fate, LaneAt, LaneKind, Name, Recording};
 
 /// What tells the series of a metric apart: the node, unless it is about the whole run, and labels.
 pub(super) type Key = (Option<LaneAt>, Vec<(&'static str, String)>);

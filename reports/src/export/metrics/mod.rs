@@ -19,9 +19,9 @@ mod tests;
 mod truth;
 
 use shaketable_sim::base::time::{Instant, Span};
+use shaketable_text::recording::{LaneAt, Recording};
+use shaketable_text::text::grouped;
 
-use crate::recording::{LaneAt, Recording};
-use crate::text::grouped;
 use measure::Measured;
 pub use names::Names;
 pub use rule_test::{Expectation, RuleTest, parse_duration};

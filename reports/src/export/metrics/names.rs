@@ -3,11 +3,11 @@
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::param::nearest;
+use shaketable_text::program::without_settings;
+use shaketable_text::recording::About;
 
 use super::catalogue::{self as metric, Kind, Metric};
 use super::decimal::{Decimal, Spelling};
-use crate::program::without_settings;
-use crate::recording::About;
 
 /// Names that metrics have besides their own, and labels of all series. By default there are no
 /// further names, `job` is the protocol, and `cluster` the scenario with its seed.

@@ -4,13 +4,13 @@ use std::ops::Range;
 use std::str::FromStr;
 
 use shaketable_sim::base::time::{Instant, Span};
+use shaketable_text::text::visible;
 
 use super::Metrics;
 use super::decimal::Decimal;
 use super::names::unknown;
 use super::scrape::quoted;
 use super::truth::{TRUTHS, Truth};
-use crate::text::visible;
 
 /// Maximum number of evaluations in one query. The engine of `promtool` holds few samples.
 const STRETCH: usize = 1_000;

@@ -1,14 +1,14 @@
 //! The values of metrics at the times of scrapes. A scrape sees all events of its instant.
 
 use shaketable_sim::base::time::Instant;
+use shaketable_text::recording::LaneAt;
+use shaketable_text::text::visible;
 
 use super::Metrics;
 use super::catalogue::{Kind, RESTARTS, UP};
 use super::decimal::{Decimal, Spelling};
 use super::measure::{Key, Points, value_at};
 use super::names::Family;
-use crate::recording::LaneAt;
-use crate::text::visible;
 
 /// What scrapes saw of a metric with one set of labels.
 pub(super) struct Scraped {

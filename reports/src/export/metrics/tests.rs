@@ -1,9 +1,9 @@
 use serde_json::{Value, json};
+use shaketable_text::recording::Reader;
 
 use super::decimal::Decimal;
 use super::truth::Truth;
 use super::*;
-use crate::recording::Reader;
 
 fn second(number: u64) -> Instant {
     Instant::ZERO + Span::secs(number)

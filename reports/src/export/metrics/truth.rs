@@ -5,13 +5,13 @@ use std::ops::Range;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::Set;
 use shaketable_sim::base::time::{Instant, Span};
+use shaketable_text::collect::CollectSorted;
+use shaketable_text::recording::{Fate, LaneAt};
 
 use super::Metrics;
 use super::catalogue::{HAS_LEADER, IS_LEADER, SYNC_DURATION, UP};
 use super::decimal::Decimal;
 use super::measure::{nodes, value_at};
-use crate::collect::CollectSorted;
-use crate::recording::{Fate, LaneAt};
 
 /// A sync is slow if it takes longer than this.
 const SLOW: Span = Span::millis(500);

@@ -10,9 +10,9 @@ use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::trace::json::Writer;
+use shaketable_text::recording::{LaneAt, LaneKind, Place, Recording};
 
 use super::view::View;
-use crate::recording::{LaneAt, LaneKind, Place, Recording};
 
 /// Length of an event in the timeline, in nanoseconds. Events take no time, but arrows need
 /// something to begin and end in.

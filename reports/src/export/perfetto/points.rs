@@ -4,9 +4,9 @@ use serde_json::json;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted;
 use shaketable_sim::trace::json::Writer;
+use shaketable_text::recording::{LaneAt, LaneKind, Place};
 
 use super::{Entry, MOMENT, NETWORK, Of, Sheet, begin, begin_slice};
-use crate::recording::{LaneAt, LaneKind, Place};
 
 impl Sheet<'_, '_> {
     /// Adds the selected events that nodes and clients handled, and the messages between them.

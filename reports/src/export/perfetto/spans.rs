@@ -3,10 +3,10 @@
 use serde_json::json;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::trace::json::Writer;
+use shaketable_text::recording::{LaneAt, LaneKind, Operation, Stop};
 
 use super::{Entry, FAULTS, MOMENT, Of, Sheet, begin_slice};
 use crate::export::history::{fate, part};
-use crate::recording::{LaneAt, LaneKind, Operation, Stop};
 
 /// The role of a node, and when it began.
 #[derive(Default)]

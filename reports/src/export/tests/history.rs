@@ -1,7 +1,7 @@
 use csv::Reader;
+use shaketable_text::recording::{Fate, Operation, Part};
 
 use super::*;
-use crate::recording::{Fate, Operation, Part};
 
 /// The operation in a row, without its positions.
 fn row(operation: &Operation, recording: &Recording) -> Vec<String> {

@@ -1,8 +1,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use shaketable_text::recording::{Event, LaneKind};
+
 use super::*;
-use crate::recording::{Event, LaneKind};
 use crate::scale::scaled;
 
 type Row = (u64, u64);

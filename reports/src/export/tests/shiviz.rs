@@ -1,7 +1,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use shaketable_text::recording::{Event, LaneAt};
+
 use super::*;
-use crate::recording::{Event, LaneAt};
 
 type Clock = BTreeMap<String, u64>;
 

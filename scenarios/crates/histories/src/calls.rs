@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_reports::{OutcomeCounts, Spot};
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_text::{OutcomeCounts, Spot};
 
 use super::order::Order;
 use super::value::{Names, Value, visible};

@@ -1,7 +1,6 @@
 //! Selects the operations that a violation involves, for a drawing.
 
 use serde_json::{Value, json};
-use shaketable_reports::{Bar, Part};
 use shaketable_sim::base::id::OpId;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::check::CheckKind;
@@ -11,6 +10,7 @@ use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::history::{Operation, Outcome, observed_prefix};
+use shaketable_text::{Bar, Part};
 
 /// Maximum length of a label, in characters.
 const LONGEST: usize = 60;

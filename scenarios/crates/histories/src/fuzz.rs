@@ -10,9 +10,9 @@ use std::sync::mpsc::channel;
 use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
-use shaketable_reports::{Judgeable, Judged};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
+use shaketable_text::{Judgeable, Judged};
 
 use super::calls::{Keyed, MOST_MISTAKES};
 use super::check::model::CheckOptions;
@@ -276,7 +276,7 @@ fn archives_sampled() {
 
 /// Regressions.
 mod repaired {
-    use shaketable_reports::{Checked, Style, checked};
+    use shaketable_text::{Checked, Style, checked};
 
     use super::*;
 

@@ -26,8 +26,8 @@
 
 use std::path::Path;
 
-use shaketable_reports::{Checked, Finding, Findings, Judgeable, Judged, Violation, Wrong};
 use shaketable_sim::check::linearizable::Budget;
+use shaketable_text::{Checked, Finding, Findings, Judgeable, Judged, Violation, Wrong};
 
 use calls::{History, Keyed};
 use check::{evidence, lookalikes, notes};
@@ -65,10 +65,10 @@ mod endless;
 #[cfg(test)]
 mod fuzz;
 #[cfg(test)]
-#[path = "../../../src/testing/fuzz/runner.rs"]
+#[path = "../../core/src/testing/fuzz.rs"]
 mod fuzz_runner;
 #[cfg(test)]
-#[path = "../../../src/testing/numbers.rs"]
+#[path = "../../core/src/testing/numbers.rs"]
 mod generated;
 #[cfg(test)]
 #[path = "../../../../sim/tests/scale.rs"]

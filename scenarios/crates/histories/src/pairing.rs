@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::mem::take;
 
-use shaketable_reports::Spot;
+use shaketable_text::Spot;
 
 use super::calls::{Call, Fate, History, Keyed, MOST_MISTAKES, is_nemesis};
 use super::event::{Event, Item, Kind, Mistake, Reader};

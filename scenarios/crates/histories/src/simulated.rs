@@ -2,7 +2,6 @@
 //!
 //! The history is exported and read back, so a run gets the verdict that `check` gives its file.
 
-use shaketable_reports::{Act, Contradiction, Findings, Judged, Origin, Violation as Evidence};
 use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::sorted::Map;
@@ -16,6 +15,7 @@ use shaketable_sim::plan::guarantee::EVENTUAL;
 use shaketable_sim::protocol::{AnyService, Op};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::history::{History, Moment, Operation, Outcome};
+use shaketable_text::{Act, Contradiction, Findings, Judged, Origin, Violation as Evidence};
 
 use super::calls::Keyed;
 use super::check::evidence;

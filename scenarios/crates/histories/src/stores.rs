@@ -4,8 +4,8 @@ use std::fs;
 use std::io::Read;
 use std::path::{self, Path, PathBuf};
 
-use shaketable_reports::counted;
 use shaketable_sim::base::sort::CompactSort;
+use shaketable_text::counted;
 
 use super::calls::{History, Keyed};
 use super::event::Mistake;

@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use shaketable_reports::columns::cut_middle;
 use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::check::intern::Index;
 use shaketable_sim::protocol::WorkloadType;
+use shaketable_text::columns::cut_middle;
 
-pub(crate) use shaketable_reports::visible;
+pub(crate) use shaketable_text::visible;
 
 /// A JSON or EDN value.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

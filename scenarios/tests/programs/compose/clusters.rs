@@ -141,7 +141,7 @@ fn a_case_with_numbered_members_keeps_its_result() {
     project.run(&scenario(""), 0);
     let case = "scenarios/regressions/old.toml";
     fs::create_dir_all(project.0.join("scenarios/regressions")).expect("a directory");
-    file(&project.0, case, include_str!("../../../src/stored/fixtures/numbered-members.case"));
+    file(&project.0, case, include_str!("../../../crates/core/src/stored/fixtures/numbered-members.case"));
     // A regression case takes its settings from the scenario, whose members now have names.
     for command in [&["replay", case][..], &["replay", case, "--stored"]] {
         let report = project.expect(command, 1);

@@ -1,7 +1,7 @@
 //! Tests that streamed output equals what a recording of the whole run gives.
 
 use serde_json::Value;
-use shaketable_reports::recording::{Filter, Reader};
+use shaketable_text::recording::{Filter, Reader};
 
 use crate::common::{file, folder, shaketable};
 

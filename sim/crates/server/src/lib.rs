@@ -57,7 +57,7 @@ mod identity;
 mod logging;
 
 #[cfg(test)]
-#[path = "../../../../scenarios/src/testing/fuzz/runner.rs"]
+#[path = "../../../../scenarios/crates/core/src/testing/fuzz.rs"]
 #[allow(dead_code)] // These targets have no files as seeds.
 mod fuzz_runner;
 #[cfg(test)]

@@ -348,7 +348,7 @@ mod tests {
             ("a lost leader without clients", "down . . up .", 3),
             ("a client that notices its return late", "down w1 r2 up . . . r1 ok", 3),
             ("a node that the client could have avoided", "w1 . . . . r1 . . ok", 0),
-            ("a stalled node that the client could have avoided", "stall w2 . . . . r1 ok", 0),
+            ("the wait at a running node, but not that at a stalled one", "stall w2 . . . . r1 ok", 1),
             ("a stall at all nodes", "w1 r2 . . ok", 4),
             ("a stall after which the client pauses", "w1 r2 . . . . . . . . . ok", 6),
             ("a quarter of the keys", "k1 w1 r2 . . . . . up", 2),

@@ -2,10 +2,13 @@
 //! could serve.
 
 use crate::base::id::{ClientId, NodeId, OpId, RequestId};
+use crate::base::time::Span;
+use crate::judge::Cluster;
 use crate::judge::health::{slowdown, unavailable_keys};
 use crate::machine::network::Route;
 use crate::node::hosted::final_reads_start;
 use crate::plan::Plan;
+use crate::plan::swarm::FaultModel;
 use crate::plan::workload::NextRequest;
 use crate::result::availability::{Settings, Waits};
 use crate::world::Core;
@@ -24,6 +27,12 @@ pub(in crate::world) fn new_waits(plan: &Plan, operations: &dyn Operations, has_
         settings.end = settings.end.min(final_reads_start(plan));
     }
     Waits::new(settings)
+}
+
+/// Returns how long one event may take before its node counts as paused. Longer timeouts than the
+/// default only keep the other nodes from replacing it.
+fn shortest_stall(cluster: &Cluster<'_>) -> Span {
+    cluster.protocol_timeout().min(FaultModel::default().patience)
 }
 
 impl Core<'_> {
@@ -52,7 +61,7 @@ impl Core<'_> {
 
     /// Must follow the start and the end of an event that takes time, because a long one stalls.
     pub(in crate::world) fn measure_stall(&mut self, node: NodeId) {
-        if self.machines[node.index()].last_busy > self.cluster().protocol_timeout() {
+        if self.machines[node.index()].last_busy > shortest_stall(&self.cluster()) {
             self.measure_availability();
         }
     }
@@ -76,7 +85,7 @@ impl Core<'_> {
         let is_running = |node: &NodeId| {
             let machine = &self.machines[node.index()];
             // A handler that a fault has slowed down can outlast that fault.
-            let is_stalled = machine.paused.contains(&BUSY) && machine.last_busy > cluster.protocol_timeout();
+            let is_stalled = machine.paused.contains(&BUSY) && machine.last_busy > shortest_stall(&cluster);
             machine.up && !machine.is_paused() && !is_stalled
         };
         let running = Vec::from_iter(NodeId::all(self.plan.nodes).filter(is_running));

@@ -126,7 +126,7 @@ fn context<'c, N: Node>(core: &'c mut Core<'_>, node: NodeId, effects: &'c mut V
     let machine = &mut core.machines[node.index()];
     let mut load = Load { sizes: core.plan.clients.value_size.map(|_| &core.sizes), ..Load::default() };
     if core.network.backlogs.is_enabled() {
-        (load.backlogs, load.is_overloaded) = (core.network.backlogs.of(node), machine.intake.is_overloaded());
+        (load.backlogs, load.overload) = (core.network.backlogs.of(node), machine.intake.overload());
     }
     Ctx::new(node, nodes, core.now, &mut machine.rng, effects)
         .with_load(load)

@@ -1,8 +1,8 @@
 //! Models whose histories need no search: what is wrong can be read off the answers of an object.
 
-use shaketable_reports::{Act, Contradiction, Finding, Findings, Judged, Origin, Violation};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::check::call::{Call as TypedCall, Status, Unwritten};
+use shaketable_text::{Act, Contradiction, Finding, Findings, Judged, Origin, Violation};
 
 use super::model::{CheckOptions, Model};
 use crate::calls::{Call, Fate, History, key_shown, process_shown};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_reports::OutcomeCounts;
+use shaketable_text::OutcomeCounts;
 
 use super::model::{Model, Tested, Verb};
 use crate::calls::{Call, Fate, History, IgnoredField};

@@ -3,10 +3,10 @@
 //! A history is checked for a consistency level. Any object can be checked for
 //! [linearizability][linearizable]. Registers have weaker levels, and transactions have others.
 
-use shaketable_reports::{Act, Contradiction, Exclusion, Finding, Findings, Judged, Reached, Violation};
 use shaketable_sim::base::id::Key;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::check::linearizable::{Budget, Conclusion, Explanation, Undecided};
+use shaketable_text::{Act, Contradiction, Exclusion, Finding, Findings, Judged, Reached, Violation};
 
 use super::model::{CheckOptions, Model};
 use super::operations::{Groups, Operations, Summary};

@@ -1,9 +1,9 @@
 //! The interface between a model and the checks: its operations, levels and judge.
 
-use shaketable_reports::Findings;
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
 use shaketable_sim::protocol::WorkloadType;
+use shaketable_text::Findings;
 
 use super::custom;
 use crate::calls::{Call, Fate, History};

@@ -1,7 +1,7 @@
 //! Hints for a history that violates its model, but may only have been recorded wrongly.
 
-use shaketable_reports::{Finding, Findings, Judged, Violation};
 use shaketable_sim::check::intern::Table;
+use shaketable_text::{Finding, Findings, Judged, Violation};
 
 use super::lookalikes;
 use super::model::{Initial, Model};

@@ -6,13 +6,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
-use shaketable_reports::Spot;
 use shaketable_sim::base::id::{ClientId, Key, NodeId, OpId};
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::linearizable::{Budget, Conclusion, ParallelCheck, PartialResult};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::history::{Moment, Operation, Outcome};
+use shaketable_text::Spot;
 
 use super::model::Model;
 use super::translate::{KEYS_AT_ONCE, Translate, Translated, each};

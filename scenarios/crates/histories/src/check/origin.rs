@@ -4,8 +4,8 @@
 
 use std::slice;
 
-use shaketable_reports::Origin;
 use shaketable_sim::check::intern::Table;
+use shaketable_text::Origin;
 
 use super::model::Model;
 use crate::calls::{Call, Fate, History};

@@ -2,9 +2,9 @@
 //!
 //! A `drain` takes one value after another until the queue is empty.
 
-use shaketable_reports::Findings;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::check::bag::{self, Action, Error, Kind};
+use shaketable_text::Findings;
 
 use crate::calls::{Call, Fate, History};
 use crate::check::direct::{self, Blame, Words, element, select, typed};

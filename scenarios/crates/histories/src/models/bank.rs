@@ -1,7 +1,7 @@
 //! Accounts of a bank: transfers move money, so the total of what is read stays the same.
 
-use shaketable_reports::Findings;
 use shaketable_sim::check::bank::{self, Violation};
+use shaketable_text::Findings;
 
 use crate::calls::{Call, History};
 use crate::check::direct::{self, Blame, Words, answered};

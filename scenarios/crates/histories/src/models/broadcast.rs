@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_reports::{Findings, Judged};
 use shaketable_sim::check::call::Unwritten;
 use shaketable_sim::check::set::{Action, check_durable};
+use shaketable_text::{Findings, Judged};
 
 use crate::calls::{Call, Fate, History};
 use crate::check::direct::{self, Blame, Words, answered, element, typed};

@@ -2,10 +2,10 @@
 
 use std::sync::OnceLock;
 
-use shaketable_reports::command;
 use shaketable_sim::base::sorted::Set;
 use shaketable_sim::param::nearest;
 use shaketable_sim::protocol::{ProtocolType, WorkloadType};
+use shaketable_text::command;
 
 use super::catalogue::MODELS;
 use crate::calls::{Call, Fate, History};

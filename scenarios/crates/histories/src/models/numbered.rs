@@ -1,10 +1,10 @@
 //! Numbers that are given out: identifiers, each once, and the tokens of a lock, each greater than
 //! those before.
 
-use shaketable_reports::{Findings, Judged};
 use shaketable_sim::check::call::{Call as TypedCall, Status};
 use shaketable_sim::check::fencing::{self, Action, Kind, Violation};
 use shaketable_sim::check::unique;
+use shaketable_text::{Findings, Judged};
 
 use crate::calls::{Call, Fate, History};
 use crate::check::direct::{self, Blame, Words, answered, typed};

@@ -5,8 +5,8 @@
 //! - All must see one message at an offset, each message at most as often as it was sent, and none
 //!   may be passed over, within a poll or between two polls of one consumer.
 
-use shaketable_reports::{Findings, counted};
 use shaketable_sim::check::log::{self, Action, Kind, Seek, Violation};
+use shaketable_text::{Findings, counted};
 
 use crate::calls::{Call, Fate, History};
 use crate::check::direct::{self, Blame, Words, answered, select, typed};

@@ -1,9 +1,9 @@
 //! Ordered sequential consistency, for any model with a sequential specification.
 
-use shaketable_reports::{Act, Exclusion, Finding, Findings, Judged, Violation};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::ordered::{self, Limit, Verdict};
 use shaketable_sim::spec::Spec;
+use shaketable_text::{Act, Exclusion, Finding, Findings, Judged, Violation};
 
 use crate::calls::{Fate, History, key_shown, process_shown};
 use crate::check::judge::{LINEARIZABLE, linearizable};

@@ -4,11 +4,11 @@
 //! `{"f": "deposit", "key": "k1", "value": 7}`. Only the specification knows which object it is
 //! about.
 
-use shaketable_reports::Findings;
 use shaketable_sim::base::id::Key;
 use shaketable_sim::base::sorted::Set;
 use shaketable_sim::protocol::{AnyService, Op, Ret, WorkloadType};
 use shaketable_sim::spec::Spec;
+use shaketable_text::Findings;
 
 use super::ordered;
 use crate::calls::{Call, History};

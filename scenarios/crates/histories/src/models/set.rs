@@ -5,12 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_reports::{Findings, Judged, Violation};
 use shaketable_sim::base::id::Key;
 use shaketable_sim::check::call::Call as TypedCall;
 use shaketable_sim::check::set::{Action as SetAction, check_durable, grows_linearizably};
 use shaketable_sim::spec::set::{self, Action, Set};
 use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
+use shaketable_text::{Findings, Judged, Violation};
 
 use crate::calls::{Call, Fate, History};
 use crate::check::direct::{Blame, element, told, typed};

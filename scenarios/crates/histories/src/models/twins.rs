@@ -1,10 +1,10 @@
 //! Tests the models that need no search against their definitions, applied to all pairs and triples
 //! of operations in small random histories.
 
-use shaketable_reports::Judged;
 use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
+use shaketable_text::Judged;
 
 use crate::calls::Keyed;
 use crate::check::model::CheckOptions;

@@ -1,11 +1,11 @@
 //! Consistency levels below linearizability, for registers and entries of maps.
 
-use shaketable_reports::{Act, Clash, Exclusion, Finding, Findings, Judged, Spot, Violation};
 use shaketable_sim::check::consistency::{
     self, Content, Doubt, Evidence, Level, Process, Report, Verdict, check, check_level,
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::spec::cell::{Action, Cell, Ret};
+use shaketable_text::{Act, Clash, Exclusion, Finding, Findings, Judged, Spot, Violation};
 
 use super::cell::Words;
 use super::ordered::{self, ORDERED, only};

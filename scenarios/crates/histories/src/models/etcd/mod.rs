@@ -5,8 +5,8 @@ mod spec;
 
 use std::collections::BTreeSet;
 
-use shaketable_reports::{Findings, Judged, Violation};
 use shaketable_sim::base::id::Key;
+use shaketable_text::{Findings, Judged, Violation};
 
 use crate::calls::{Call, History, plain};
 use crate::check::direct::told;

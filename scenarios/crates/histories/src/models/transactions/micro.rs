@@ -2,9 +2,9 @@
 //!
 //! Lists have reads and appends, and registers have reads and writes.
 
-use shaketable_reports::Judged;
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::{Checkable, Key, ListOp, RegisterOp, Value as Number};
+use shaketable_text::Judged;
 
 use crate::calls::History;
 use crate::check::judge::linearizability;

@@ -6,12 +6,12 @@
 
 mod micro;
 
-use shaketable_reports::{Act, Anomaly, Finding, Findings, Judged, Violation};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::{
     Decision, Error, Isolation, Key, Level, Names as Told, Outcome, Process, Report, Transaction, TransactionId,
     Value as Number, Verdict, Violation as Found,
 };
+use shaketable_text::{Act, Anomaly, Finding, Findings, Judged, Violation};
 
 use super::ordered::only;
 use crate::calls::{Call, Fate, History, MOST_MISTAKES, plain, process_shown};

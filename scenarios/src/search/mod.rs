@@ -1,7 +1,0 @@
-//! Searches: hunt for failures, shrink them, and find their causes.
-
-pub(crate) mod blame;
-pub(crate) mod hunt;
-pub(crate) mod nearest;
-pub(crate) mod necessary;
-pub(crate) mod shrink;
