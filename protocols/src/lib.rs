@@ -3,7 +3,8 @@
 //! This crate is internal to Shaketable and has no stable API. Each module opens with an overview
 //! of its algorithm. The other built-in protocols are in `protocols/crates`, and build on this one.
 
-#![allow(missing_docs, reason = "some items are public only because another internal crate uses them")]
+// These lints are for public APIs. Here, items are public only for other internal crates.
+#![allow(missing_docs, clippy::new_without_default, clippy::len_without_is_empty)]
 
 use shaketable_sim::protocol::ProtocolType;
 

@@ -42,5 +42,6 @@ mod seeing;
 mod selection;
 mod shards;
 mod shrunk_waits;
+mod stalls;
 mod unrelated_faults;
 mod uptime;

@@ -59,7 +59,7 @@ const INCONCLUSIVE: i32 = 3;
 #[test]
 fn an_echo_node_passes_across_restarts() {
     let rest = "[[fault]]\ncrash = { node = \"random\", every = \"2s\", for = \"300ms\" }\n[check]\nat-once = true\n";
-    assert_ends(&run("echo", "", "echo", rest), PASS, &[]);
+    assert_ends(&run("echo", "", "echo", rest), PASS, &[": 2 invariants held"]);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use shaketable_sim::base::rng::Seed;
 use crate::common::{file, folder, shaketable};
 use crate::scale::scaled;
 
-const SECOND: f64 = 1e9;
+pub(crate) const SECOND: f64 = 1e9;
 
 /// Returns the exit code of a sweep, and its part of the report.
 pub(crate) fn run(name: &str, scenario: &str, options: &[&str]) -> (i32, Value) {
@@ -18,13 +18,13 @@ pub(crate) fn run(name: &str, scenario: &str, options: &[&str]) -> (i32, Value) 
     (output.code.expect("it has exited"), report["scenarios"][0].take())
 }
 
-fn figure(name: &str, scenario: &str, column: &str) -> f64 {
+pub(crate) fn figure(name: &str, scenario: &str, column: &str) -> f64 {
     let (_, report) = run(name, scenario, &["--columns", column]);
     report["columns"][column]["value"].as_f64().unwrap_or_else(|| panic!("{column}: {report}"))
 }
 
 /// Returns the uptime in percent.
-fn uptime(name: &str, scenario: &str) -> f64 {
+pub(crate) fn uptime(name: &str, scenario: &str) -> f64 {
     figure(name, scenario, "uptime") / 10_000.0
 }
 
@@ -104,14 +104,6 @@ fn an_outage_counts_by_its_share_of_the_keys() {
 }
 
 #[test]
-fn a_stall_that_no_node_declares_is_downtime() {
-    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '0..1'\nclients.reads = 0\n\
-                    fault = [{ slow-disk = { node = 'all', by = '4s', at = '2s', for = '100ms' } }]";
-    let downtime = figure("stall", scenario, "downtime") / SECOND;
-    assert!((3.5..5.5).contains(&downtime), "{downtime}");
-}
-
-#[test]
 fn a_quorum_with_useless_disks_links_or_processors_is_downtime_for_any_clients() {
     for fault in [
         "full-disk = { node = 'all', at = '2s', for = '4s' }",
@@ -131,45 +123,22 @@ fn a_quorum_with_useless_disks_links_or_processors_is_downtime_for_any_clients()
 }
 
 #[test]
-fn a_stalled_node_is_down_like_a_paused_one() {
-    for stop in ["slow-processor = { event = '3s', for = '200ms'", "pause = { for = '3s'"] {
+fn a_client_that_gives_up_just_before_the_heal_asks_again() {
+    for protocol in ["dynamo", "ring", "raft"] {
         let scenario = format!(
-            "protocol = 'ring'\nnodes = 3\nduration = '8s'\nseeds = '0..2'\nnetwork.delay = '500us'\n\
-             clients = {{ keys = 100, count = 20 }}\n\
-             fault = [{{ {stop}, node = ['n1', 'n2'], at = '2s' }} }}, {{ crash = {{ node = 'n1', at = '3s', for = '100ms' }} }}]"
+            "protocol = '{protocol}'\nduration = '6s'\nseeds = '0..8'\nexpect.bounds = ['p99 <= 30s']\n\
+             fault = [{{ pause = {{ node = 'all', at = '5s', for = '4s' }} }}]"
         );
-        let downtime = figure("stalled", &scenario, "downtime") / SECOND;
-        assert!((1.05..1.15).contains(&downtime), "{stop}: {downtime}");
+        let (code, report) = run("idle-at-heal", &scenario, &[]);
+        assert_eq!(code, 0, "{protocol}: {report}");
     }
 }
 
 #[test]
-fn stalled_nodes_cause_no_refusals_for_other_keys() {
-    for (protocol, expected) in [("ring", 0.5..0.7), ("dynamo", 0.0..0.1)] {
-        let scenario = format!(
-            "protocol = '{protocol}'\nnodes = 5\nduration = '10s'\nseeds = '0..2'\nclients = {{ keys = 100, count = 20 }}\n\
-             fault = [{{ slow-processor = {{ node = ['n1', 'n2'], event = '1s', at = '2s', for = '3s' }} }}]"
-        );
-        let downtime = figure("refusals", &scenario, "downtime") / SECOND;
-        assert!(expected.contains(&downtime), "{protocol}: {downtime}");
-    }
-}
-
-#[test]
-fn a_stalled_leader_is_down_even_if_no_election_follows() {
-    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '1..2'\nclients.count = 1\n\
-                    raft.election-timeout = ['2500ms', '3s']\n\
-                    fault = [{ slow-processor = { node = 'leader', event = '2s', at = '5s', for = '60ms' } }]";
-    let downtime = figure("no-election", scenario, "downtime") / SECOND;
-    assert!((1.9..2.2).contains(&downtime), "{downtime}");
-}
-
-#[test]
-fn a_stall_that_outlasts_the_duration_is_measured_to_its_end() {
-    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '0..1'\n\
-                    fault = [{ slow-processor = { node = 'all', event = '5s', at = '9s', for = '500ms' } }]";
-    let outage = figure("late-stall", scenario, "outage") / SECOND;
-    assert!((4.9..6.0).contains(&outage), "{outage}");
+fn a_slow_service_is_not_down_for_impatient_clients() {
+    let scenario = "protocol = 'mapreduce'\nduration = '6s'\nseeds = '0..1'\nclients.timeout = '50ms'";
+    let uptime = uptime("impatient", scenario);
+    assert!(uptime > 99.0, "{uptime}");
 }
 
 #[test]
@@ -421,16 +390,4 @@ fn a_preload_backs_off_even_if_the_clients_give_up_at_a_rejection() {
     let scenario = "protocol = 'raft'\nduration = '1s'\nseeds = '0..1'\n\
                     clients = { preload = true, on-rejection = 'give-up', rate = 5, keys = 50 }";
     assert_eq!(figure("preload", scenario, "failed-ops"), 0.0);
-}
-
-#[test]
-fn a_stall_that_outlasts_its_fault_is_downtime_for_any_clients() {
-    for count in [1, 4, 100] {
-        let scenario = format!(
-            "protocol = 'raft'\nnodes = 3\nduration = '6s'\nseeds = '0..1'\nclients.count = {count}\n\
-             fault = [{{ slow-processor = {{ node = 'all', event = '1min', at = '2s', for = '2s' }} }}]"
-        );
-        let downtime = figure("outlasting-stall", &scenario, "downtime") / 1e9;
-        assert!((3.9..4.6).contains(&downtime), "{count}: {downtime}");
-    }
 }

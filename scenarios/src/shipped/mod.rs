@@ -27,6 +27,7 @@ fn scenarios() -> ScenarioTexts {
 
 /// Reads the scenarios from the checkout. A debug binary without its checkout has none.
 #[cfg(not(embeds_scenarios))]
+#[allow(clippy::disallowed_methods, reason = "these are the project's own files")]
 fn scenarios() -> ScenarioTexts {
     static TEXTS: std::sync::OnceLock<ScenarioTexts> = std::sync::OnceLock::new();
     TEXTS.get_or_init(|| {

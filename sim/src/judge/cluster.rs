@@ -243,12 +243,21 @@ impl<'c> Cluster<'c> {
     /// Returns whether a node has links to a majority of the voters, apart from those in a later
     /// epoch than this.
     pub(crate) fn reaches_majority(&self, node: NodeId, epoch: u64) -> bool {
+        self.reaches_majority_over(node, epoch, &|from, to| self.network.is_open(from, to))
+    }
+
+    /// Does the same with only these links.
+    pub(super) fn reaches_majority_over(
+        &self,
+        node: NodeId,
+        epoch: u64,
+        is_open: &dyn Fn(NodeId, NodeId) -> bool,
+    ) -> bool {
         let (mut voters, mut followers) = (0, 0);
         for other in self.log_peers(node) {
             let state = self.node(other);
             if matches!(state.last_role, Role::Leader | Role::Candidate | Role::Follower) && !state.is_removed {
-                let is_linked =
-                    other == node || (self.network.is_open(node, other) && self.network.is_open(other, node));
+                let is_linked = other == node || (is_open(node, other) && is_open(other, node));
                 voters += 1;
                 followers += usize::from(is_linked && state.observation.epoch <= epoch);
             }

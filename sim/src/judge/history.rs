@@ -81,6 +81,7 @@ fn properties(cluster: &Cluster<'_>, is_of_workload: bool) -> Vec<PropertyId> {
         Some(name) => properties.push(PropertyId { check: CheckKind::Consistency, name: name.to_owned().into() }),
         // The operations only start the commands.
         None if cluster.has_test_commands() => {}
+        None if cluster.hosting().is_some_and(|hosting| hosting.has_only_invariants) => {}
         None if cluster.history.has_transactions() => properties.push(PropertyId::whole(CheckKind::Isolation)),
         None if is_of_workload => {}
         None => properties.push(PropertyId::whole(CheckKind::Linearizability)),

@@ -11,11 +11,8 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(super) fn update_leadership(&mut self) {
-        let has_leader = self.tell_judge(|judge, cluster| {
-            judge.on_leadership_change(cluster);
-            NodeId::all(self.plan.nodes).any(|node| cluster.can_lead(node))
-        });
-        self.waits.failovers.update(has_leader, self.now);
+        self.tell_judge(|judge, cluster| judge.on_leadership_change(cluster));
+        self.measure_failover();
         self.measure_returns();
         self.measure_availability();
     }

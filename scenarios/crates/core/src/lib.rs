@@ -7,7 +7,8 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]
 // The crate is internal, and `make doc` includes its private items.
 #![allow(rustdoc::private_intra_doc_links)]
-#![allow(missing_docs, reason = "some items are public only because another internal crate uses them")]
+// These lints are for public APIs. Here, items are public only for other internal crates.
+#![allow(missing_docs, clippy::new_without_default, clippy::len_without_is_empty)]
 
 pub mod cases;
 pub mod ci;

@@ -28,7 +28,7 @@ fn rendered() -> Vec<(&'static str, String)> {
 /// Returns the text of all pages without the markup of links.
 fn prose() -> String {
     let all = String::from_iter(rendered().into_iter().map(|(_, text)| text));
-    let link = regex_lite::Regex::new(r"\[(`[^`]*`(?: in `[^`]*`)?)\]\([^)]*\)").unwrap();
+    let link = regex_lite::Regex::new(r"\[(`[^`]*`(?: in `[^`]*`)?)\]\([^)]*\)").expect("a valid pattern");
     link.replace_all(&all, "$1").into_owned()
 }
 
@@ -47,7 +47,7 @@ fn scenarios() -> Vec<Scenario> {
     }
     #[cfg(unix)]
     for (path, _) in files.iter().filter(|(_, text)| text.starts_with("#!")) {
-        fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+        fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).expect("a script");
     }
     let (mut loaded, mut errors) = (Vec::new(), String::new());
     for (path, text) in files.iter().filter(|(path, _)| path.extension().is_some_and(|end| end == "toml")) {

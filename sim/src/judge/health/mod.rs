@@ -21,7 +21,7 @@ pub(crate) use burden::MILD_LOSS;
 use burden::{Burden, burdens, is_environment};
 pub(super) use burden::{mild_latency, round_trip_between};
 pub(super) use reachability::CutOff;
-pub(crate) use service::{slowdown, unavailable_keys};
+pub(crate) use service::{has_leader, slowdown, unavailable_keys};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) enum Grade {

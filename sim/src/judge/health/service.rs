@@ -45,6 +45,14 @@ pub(crate) fn unavailable_keys(cluster: &Cluster<'_>, running: &[NodeId]) -> (Un
     (if is_served { Unavailable::NONE } else { Unavailable::All }, false)
 }
 
+/// Returns whether one of the `running` nodes leads, and reaches a majority in time.
+pub(crate) fn has_leader(cluster: &Cluster<'_>, running: &[NodeId]) -> bool {
+    running.iter().filter(|&&node| cluster.can_lead(node)).any(|&node| {
+        let parts = Parts::new(cluster, running);
+        cluster.reaches_majority_over(node, cluster.node(node).observation.epoch, &|from, to| parts.is_open(from, to))
+    })
+}
+
 /// Returns the longest delay that a temporary fault adds to a message or a sync.
 pub(crate) fn slowdown(cluster: &Cluster<'_>) -> Span {
     let temporary = cluster.faults_in_force().filter(|(_, fault, action)| !fault.is_constant(action));

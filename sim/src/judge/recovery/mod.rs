@@ -323,7 +323,8 @@ impl Recovery {
         self.recovered.clone()
     }
 
-    /// Requires a read and a write to succeed after the heal, as far as the workload has them.
+    /// Requires a read and a write to succeed after the heal, as far as the workload has them, and
+    /// an operation of each client that has given up its last one before the heal.
     pub(super) fn demand_missing_successes(&mut self, cluster: &Cluster<'_>) {
         let Some(rule) = &mut self.rule else { return };
         for is_read in [false, true] {
@@ -332,6 +333,16 @@ impl Recovery {
                 && !class.take_while(|op| op.invoked >= self.scope.healed_at()).any(|op| op.returned)
             {
                 rule.demand(is_read, client, cluster.end);
+            }
+        }
+        for client in cluster.clients() {
+            let state = cluster.client(client);
+            if state.pending.is_none()
+                && state.gave_up > Instant::ZERO
+                && let Some(last) = cluster.history.iter().rev().find(|op| op.id.client == client)
+                && !last.returned
+            {
+                rule.demand_of(client, last.is_read, cluster.end);
             }
         }
     }

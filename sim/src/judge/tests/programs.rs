@@ -12,6 +12,7 @@ fn programs() -> Fake {
         ready: None,
         starts_ready: false,
         history_invariants: &[],
+        has_only_invariants: false,
         required: &[Requirement { milestone: "leader", otherwise: "no leader", needed_for: NeededFor::Pass }],
         delays_self_messages: false,
         checks_liveness: true,

@@ -28,6 +28,8 @@ pub struct Hosting {
     pub starts_ready: bool,
     /// The invariants that the workload checks on the history.
     pub history_invariants: &'static [&'static str],
+    /// Whether those replace the check of the history.
+    pub has_only_invariants: bool,
     /// The milestones that a run must reach.
     pub required: &'static [Requirement],
     /// Whether a message from a node to itself takes as long as one between nodes.

@@ -18,6 +18,9 @@ use crate::base::time::{Instant, Span};
 /// An operation waits for about this many messages or syncs in a row.
 const STEPS: u64 = 4;
 
+/// A shorter timeout describes the clients, and so does not make a wait a stall.
+const USUAL_TIMEOUT: Span = Span::millis(500);
+
 /// The keys that a cluster cannot serve.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Unavailable {
@@ -277,8 +280,9 @@ impl Downtime {
     /// counts if its evidence exceeds the `threshold`, or the timeout if it affects all keys.
     pub(super) fn total(&self, interval: Range<Instant>, keys: usize, threshold: Span) -> Span {
         let mut changes = Vec::new();
+        let timeout = self.patience.timeout.max(USUAL_TIMEOUT);
         let counts = |period: &&Period| {
-            let needed = if let Extent::All = period.extent { threshold.min(self.patience.timeout) } else { threshold };
+            let needed = if let Extent::All = period.extent { threshold.min(timeout) } else { threshold };
             period.evidence.is_none_or(|time| time > needed)
         };
         for period in self.periods.iter().filter(counts) {

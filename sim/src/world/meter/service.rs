@@ -4,7 +4,7 @@
 use crate::base::id::{ClientId, NodeId, OpId, RequestId};
 use crate::base::time::Span;
 use crate::judge::Cluster;
-use crate::judge::health::{slowdown, unavailable_keys};
+use crate::judge::health::{has_leader, slowdown, unavailable_keys};
 use crate::machine::network::Route;
 use crate::node::hosted::final_reads_start;
 use crate::plan::Plan;
@@ -62,8 +62,27 @@ impl Core<'_> {
     /// Must follow the start and the end of an event that takes time, because a long one stalls.
     pub(in crate::world) fn measure_stall(&mut self, node: NodeId) {
         if self.machines[node.index()].last_busy > shortest_stall(&self.cluster()) {
+            self.measure_failover();
             self.measure_availability();
         }
+    }
+
+    /// Returns the nodes that are neither down, paused nor stalled.
+    fn responsive_nodes(&self, cluster: &Cluster<'_>) -> Vec<NodeId> {
+        let is_responsive = |node: &NodeId| {
+            let machine = &self.machines[node.index()];
+            // A handler that a fault has slowed down can outlast that fault.
+            let is_stalled = machine.paused.contains(&BUSY) && machine.last_busy > shortest_stall(cluster);
+            machine.up && !machine.is_paused() && !is_stalled
+        };
+        Vec::from_iter(NodeId::all(self.plan.nodes).filter(is_responsive))
+    }
+
+    /// Must follow each change of a role, an epoch or the active faults.
+    pub(in crate::world) fn measure_failover(&mut self) {
+        let cluster = self.cluster();
+        let has_leader = has_leader(&cluster, &self.responsive_nodes(&cluster));
+        self.waits.failovers.update(has_leader, self.now);
     }
 
     /// Must follow each start, stop and pause of a node, and each change of the active faults.
@@ -82,13 +101,7 @@ impl Core<'_> {
             return;
         }
         let cluster = self.cluster_of(nodes);
-        let is_running = |node: &NodeId| {
-            let machine = &self.machines[node.index()];
-            // A handler that a fault has slowed down can outlast that fault.
-            let is_stalled = machine.paused.contains(&BUSY) && machine.last_busy > shortest_stall(&cluster);
-            machine.up && !machine.is_paused() && !is_stalled
-        };
-        let running = Vec::from_iter(NodeId::all(self.plan.nodes).filter(is_running));
+        let running = self.responsive_nodes(&cluster);
         let ((unavailable, is_certain), slowdown) = (unavailable_keys(&cluster, &running), slowdown(&cluster));
         self.waits.downtime.set_slowdown(slowdown);
         self.waits.downtime.update(&running, unavailable, is_certain, self.now);

@@ -356,7 +356,7 @@ fn refresh(
             Renewed::Closed => ("closed", format!("now expects a pass: {path}\n")),
             Renewed::Refused => ("refused", format!("not updated: {path}\n")),
         };
-        if !matches!(renewed, Renewed::Same) {
+        if !matches!(renewed, Renewed::Same) || accept != Accept::Nothing {
             text += &format!("  result: {}\n", judged.sentence());
         }
         if matches!(renewed, Renewed::Refused) {

@@ -20,11 +20,7 @@ pub(super) fn measure(case: &Scenario, recorded: &mut CaseRecord, limit: Option<
     let Some(variations) = Variations::of(case, recorded).filter(|_| limit != Some(0)) else { return };
     let is_default = limit.is_none();
     let limit = limit.unwrap_or(DEFAULT_RUNS * variations.effort());
-    tell(&format!(
-        "measuring how often variations of {} fail, in up to {} runs\n",
-        case.path.display(),
-        grouped(limit)
-    ));
+    tell(&format!("measuring up to {} variations of {}\n", grouped(limit), case.path.display()));
     let alone = variations.alone().map(|alone| sample(alone, limit)).filter(|it| can_confirm_fix(&it.rates()));
     let measurement = alone.unwrap_or_else(|| sample(variations, limit));
     let rates = measurement.rates();

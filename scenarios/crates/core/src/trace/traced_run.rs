@@ -36,8 +36,9 @@ const LONGEST: u64 = 16 << 20;
 /// traced again if its explanation needs early events.
 const MAX_RESERVE: usize = 40 << 20;
 
-/// The report of a run with more events than this offers to shrink it.
+/// The report of a run with more events or more faults than this offers to shrink it.
 const LONG_RUN: usize = 1_000;
+const FEW_FAULTS: usize = 5;
 
 /// A run with its trace, and what else is known of it.
 pub struct TracedRun {
@@ -276,7 +277,8 @@ fn record_lines(
     };
     recording.bug = bug_doc(&recording, tables);
     let is_shrunk = scenario.recorded.as_ref().is_some_and(|recorded| recorded.shrunk_from.is_some());
-    let may_shrink = side == Side::Own && !is_shrunk && !scenario.protocol.hosted && recording.events.len() > LONG_RUN;
+    let is_long = recording.events.len() > LONG_RUN || scenario.plan.faults.len() > FEW_FAULTS;
+    let may_shrink = side == Side::Own && !is_shrunk && !scenario.protocol.hosted && is_long;
     recording.shrink = may_shrink.then(|| shrinking(&scenario.path, scenario.strategy, seed.0));
     TracedRun { recording, reproduce, properties }
 }

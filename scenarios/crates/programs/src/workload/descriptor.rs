@@ -124,9 +124,7 @@ pub(crate) fn build<S: Service>(
 }
 
 fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Property]) -> ProtocolType {
-    let has_readiness = has_pattern(program, READY.name) || program.services().any(|service| service.has_readiness());
-    let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
-    let ready = (has_readiness || has_probes).then_some(READY_AFTER_HEAL);
+    let ready = has_readiness(program).then_some(READY_AFTER_HEAL);
     let valid = program.operations.is_some().then_some(VALID_RESULTS);
     let elections = (program.consensus_checks().one_leader == Enforcement::Enforced).then_some(ELECTION_SAFETY);
     protocol.rules = program.rules();
@@ -189,6 +187,12 @@ fn unsupported(plan: &Plan, program: &Program) -> Vec<(&'static str, ParamError)
         errors.push(("count", ParamError::new(0..0, format!("programs have at most {MAX_CLIENTS} clients"))));
     }
     errors
+}
+
+/// Returns whether anything shows that the programs are ready.
+pub(super) fn has_readiness(program: &Program) -> bool {
+    let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
+    has_probes || has_pattern(program, READY.name) || program.services().any(|service| service.has_readiness())
 }
 
 fn has_pattern(program: &Program, wanted: &str) -> bool {
@@ -261,6 +265,7 @@ fn hosting(program: &Program, of_history: &[Property]) -> Hosting {
         starts_ready: program.starts_ready,
         milestones: Vec::leak(milestones),
         history_invariants: Vec::leak(of_history.iter().map(|property| property.name).collect()),
+        has_only_invariants: of_history.iter().any(|property| property.name != keys::AVAILABILITY),
         ready,
         required: Vec::leak(required),
         delays_self_messages: program.maelstrom.is_some_and(|options| !options.is_first_revision),

@@ -19,6 +19,7 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::history::History;
 
 use super::agent::{Agent, Request};
+use super::descriptor::has_readiness;
 use crate::machine::config::Config;
 use crate::machine::guest::{Cluster, Guest};
 use crate::machine::io::{Action, Io, Wire};
@@ -278,15 +279,29 @@ impl<S: Spec> Node for ProgramNode<S> {
 }
 
 /// The invariants of every program.
-#[derive(Clone)]
-pub(crate) struct Health;
+#[derive(Clone, Default)]
+pub(crate) struct Health {
+    has_readiness: bool,
+    has_operations: bool,
+}
 
 impl<S: Spec> Invariants<ProgramNode<S>> for Health {
     const PROPERTIES: &'static [Property] = &[NO_UNPLANNED_EXIT, READY_AFTER_HEAL, VALID_RESULTS];
     const AFTER_HEAL: &'static [&'static str] = &[READY_AFTER_HEAL.name];
 
     fn new(_: usize) -> Health {
-        Health
+        Health::default()
+    }
+
+    fn configured(self, setting: &NodeConfig<S>) -> Health {
+        let program = &setting.config.program;
+        Health { has_readiness: has_readiness(program), has_operations: program.operations.is_some() }
+    }
+
+    fn unchecked(&self, property: &str) -> Option<&'static str> {
+        let is_vacuous = (property == READY_AFTER_HEAL.name && !self.has_readiness)
+            || (property == VALID_RESULTS.name && !self.has_operations);
+        is_vacuous.then_some("the scenario does not define it")
     }
 
     fn after_event(&mut self, _: NodeId, node: &ProgramNode<S>) -> Result<(), Box<InvariantViolation>> {

@@ -264,6 +264,14 @@ impl Rule {
         Some((self.entries[index].party, is_read))
     }
 
+    /// Opens a wait for a client that has given up a request of this class, so that it asks again.
+    pub(in crate::judge) fn demand_of(&mut self, client: ClientId, is_read: bool, now: Instant) {
+        if self.reads[client.index()].is_some() && self.entry(Party::Client(client)).waiter.since().is_none() {
+            self.reads[client.index()] = Some(is_read);
+            self.entry(Party::Client(client)).waiter.begin(now);
+        }
+    }
+
     /// Returns whether a client may send an operation of the other class for a wait, because its
     /// workload has to pass through that. If the wait is owed, so is that operation.
     pub(in crate::judge) fn allow_detour(&mut self, party: Party, client: ClientId) -> bool {
