@@ -1,5 +1,5 @@
 "use strict";
-// The requests of programs, their connections, and the labels of their packets. `reports/text/src/traffic` decodes them.
+// The requests of programs, their connections, and the labels of their packets. `scenarios/crates/programs/src/decoders` decodes them.
 
 /** The outcomes of requests that got a response, or need none. */
 const ANSWERED = new Set(["ok", "error", "push", "streaming", "unknown"]);

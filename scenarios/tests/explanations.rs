@@ -94,7 +94,7 @@ fn literals_after(marker: &str, directory: &str, ending: &str) -> Vec<String> {
 #[test]
 fn explain_knows_every_signature_gap_and_pattern() {
     let mut names = BTreeSet::from(["linearizability/read", "isolation/G2-item", "clock-stall"].map(str::to_owned));
-    let patterns = "scenarios/crates/core/src/scenario/auto/programs/patterns";
+    let patterns = "scenarios/crates/programs/src/generator/patterns";
     names.extend(literals_after("RemarkClass::Gap,", "scenarios/crates", ".rs"));
     names.extend(literals_after("RemarkClass::Gap,", "sim/src", ".rs"));
     names.extend(literals_after("decisive_gap(", "scenarios/crates", ".rs"));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::readable::{names, sources};
 
-/// The modules of the core crate, from top to bottom. `docs/internals/architecture.md` describes them.
+/// The modules of the core crate, from top to bottom, as in `docs/internals/architecture.md`.
 const CORE_LAYERS: &[&str] = &[
     "lib",
     "current",
@@ -32,7 +32,7 @@ const COMMAND_LAYERS: &[&str] = &[
     "lib",
     "entry",
     "commands",
-    "cli",
+    "options",
     "triage",
     "search",
     "regressions",
@@ -51,8 +51,24 @@ const SIMULATOR_LAYERS: &[&str] = &[
 
 /// The subsystems of the crate of programs, from top to bottom. Its `lib.rs` describes them.
 const PROGRAM_LAYERS: &[&str] = &[
-    "lib", "commands", "backend", "implied", "compose", "prepare", "runtime", "explain", "workload", "startup",
-    "machine", "load", "spec",
+    "lib",
+    "commands",
+    "hunt",
+    "backend",
+    "reference",
+    "implied",
+    "compose",
+    "prepare",
+    "generator",
+    "runtime",
+    "explain",
+    "workload",
+    "startup",
+    "machine",
+    "decoders",
+    "load",
+    "spec",
+    "keys",
 ];
 
 /// The subsystems of the supervisor, from top to bottom. Its `mod.rs` describes them.

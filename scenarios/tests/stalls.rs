@@ -1,6 +1,6 @@
 //! The figures of a cluster whose nodes stall.
 
-use crate::uptime::{SECOND, figure, uptime};
+use crate::uptime::{SECOND, figure};
 
 #[test]
 fn a_stall_that_no_node_declares_is_downtime() {

@@ -24,7 +24,7 @@ pub(crate) fn figure(name: &str, scenario: &str, column: &str) -> f64 {
 }
 
 /// Returns the uptime in percent.
-pub(crate) fn uptime(name: &str, scenario: &str) -> f64 {
+fn uptime(name: &str, scenario: &str) -> f64 {
     figure(name, scenario, "uptime") / 10_000.0
 }
 
@@ -126,11 +126,25 @@ fn a_quorum_with_useless_disks_links_or_processors_is_downtime_for_any_clients()
 fn a_client_that_gives_up_just_before_the_heal_asks_again() {
     for protocol in ["dynamo", "ring", "raft"] {
         let scenario = format!(
-            "protocol = '{protocol}'\nduration = '6s'\nseeds = '0..8'\nexpect.bounds = ['p99 <= 30s']\n\
+            "protocol = '{protocol}'\nduration = '6s'\nseeds = '0..8'\nexpect.bounds = ['p99 <= 30s', 'max-outage <= 30s']\n\
              fault = [{{ pause = {{ node = 'all', at = '5s', for = '4s' }} }}]"
         );
         let (code, report) = run("idle-at-heal", &scenario, &[]);
         assert_eq!(code, 0, "{protocol}: {report}");
+    }
+}
+
+#[test]
+fn an_outage_that_outlasts_the_load_lasts_until_the_clients_give_up() {
+    for clients in ["loop = 'closed'", "loop = 'open'", "rate = 50"] {
+        let scenario = format!(
+            "protocol = 'raft'\nduration = '40s'\nseeds = '0..2'\nclients = {{ until = '3s', {clients} }}\n\
+             fault = [{{ crash = {{ node = 'all', at = '2s', for = '3s' }} }}]"
+        );
+        for column in ["outage", "p99"] {
+            let seconds = figure("stopped-load", &scenario, column) / SECOND;
+            assert!((1.5..4.0).contains(&seconds), "{clients}: {column} is {seconds}");
+        }
     }
 }
 

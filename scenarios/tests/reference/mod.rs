@@ -196,7 +196,8 @@ fn the_reference_pages_are_current() {
 fn the_workloads_of_programs_are_listed_and_their_keys_explained() {
     let tables = shipped();
     let (listed, explain) = (list(What::Workloads, &tables), explainer(&tables));
-    let workloads = tables.backend_reference().workloads;
+    let backend = tables.backend_reference();
+    let workloads = backend.own_workloads();
     assert!(workloads.len() >= 5);
     for workload in workloads {
         assert!(listed.lines().any(|line| line.starts_with(workload.name)), "{}:\n{listed}", workload.name);

@@ -33,7 +33,7 @@ const PRINTERS: &[(&str, &str, &str)] = &[
     ("reports/text/src/text/synopsis.rs", "fn block(", ""),
     ("reports/text/src/text/summary.rs", "let faults = if are_effective", ""),
     ("reports/text/src/results/evidence/mod.rs", "fn remark_rows(", ""),
-    ("scenarios/crates/commands/src/search/hunt/trial_result.rs", "fn name(", "a result"),
+    ("scenarios/crates/programs/src/hunt/trial_result.rs", "fn name(", "a result"),
     ("sim/src/facts/observation.rs", "fn name(", "a state of a node"),
     ("sim/src/result/remark.rs", "fn name(", ""),
 ];

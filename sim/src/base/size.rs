@@ -9,6 +9,7 @@ use serde::Serialize;
 /// The smallest number that counts as a value. Workloads generate none below it, whereas terms,
 /// indexes and keys are smaller.
 const MIN_VALUE: u64 = 1_000_000;
+const MIN_DIGITS: usize = MIN_VALUE.ilog10() as usize + 1;
 
 /// Measures data, in which each value of a client's operation may have a nominal size. It finds the
 /// values by their digits, so it works for the types of every protocol.
@@ -42,7 +43,8 @@ impl Sizes {
     }
 
     fn of_bytes(&self, text: &[u8]) -> u64 {
-        let Some(nominal) = self.value_size else { return text.len() as u64 };
+        // Most parts of a JSON text are too short for a value.
+        let Some(nominal) = self.value_size.filter(|_| text.len() >= MIN_DIGITS) else { return text.len() as u64 };
         let values = values_in(text).filter(|value| self.values.contains(value));
         values.fold(text.len() as u64, |size, value| size + nominal - u64::from(value.ilog10() + 1))
     }
@@ -50,7 +52,7 @@ impl Sizes {
 
 /// Returns the numbers in a text that are large enough to be values.
 pub(crate) fn values_in(text: &[u8]) -> impl Iterator<Item = u64> {
-    let numbers = text.split(|byte| !byte.is_ascii_digit()).filter(|digits| digits.len() > MIN_VALUE.ilog10() as usize);
+    let numbers = text.split(|byte| !byte.is_ascii_digit()).filter(|digits| digits.len() >= MIN_DIGITS);
     numbers.filter_map(|digits| str::from_utf8(digits).ok()?.parse().ok()).filter(|&number| number >= MIN_VALUE)
 }
 
@@ -78,6 +80,10 @@ impl Write for Feed<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         (self.0)(bytes);
         Ok(bytes.len())
+    }
+
+    fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.write(bytes).map(drop)
     }
 
     fn flush(&mut self) -> io::Result<()> {

@@ -1,6 +1,6 @@
 //! Delivers operator commands, and reports the faults that could not affect the protocol.
 
-use super::events::Availability;
+use super::delivery::Availability;
 use super::nodes::Input;
 use super::{Core, Event};
 use crate::base::id::NodeId;

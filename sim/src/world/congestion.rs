@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::events::{ANSWER, REQUEST};
+use super::delivery::{ANSWER, REQUEST};
 use super::intake::Unread;
 use super::transit::Arrival;
 use super::{Core, Event};

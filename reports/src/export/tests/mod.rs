@@ -12,7 +12,6 @@ mod user_text;
 
 use serde_json::{Value, json};
 use shaketable_text::recording::{Filter, Place, Reader, Recording, Slice};
-use shaketable_text::traffic::write_payload;
 
 /// A small run in which everything happens: a crash, a pause, messages that are duplicated, held,
 /// lost and dropped, a second attempt, texts with special characters of every format, and a
@@ -136,24 +135,4 @@ fn timeline(recording: &Recording, places: &[Place]) -> Value {
         }
     }
     trace
-}
-
-#[test]
-fn diagrams_have_the_labels_of_packets() {
-    let mut body = json!({ "packet": "tcp 40000>7000 ACK seq 0 ack 0 len 32" });
-    write_payload(&mut body, b"*3\r\n$5\r\nBRPOP\r\n$4\r\njobs\r\n$1\r\n0\r\n");
-    let send = json!({ "send": "db", "msg": "other", "body": body });
-    let mut reader = Reader::new();
-    for line in [
-        json!({ "trace": 1, "protocol": "program" }),
-        json!({ "id": 1, "t": 1, "kind": "timer", "node": "api", "timer": "Wakeup", "effects": [send] }),
-        json!({ "id": 2, "t": 2, "cause": 1, "kind": "message", "node": "db", "from": "api", "msg": "other", "body": body }),
-    ] {
-        reader.line(&line).unwrap();
-    }
-    let recording = reader.finish().unwrap();
-    let all = Vec::from_iter(recording.placed().map(|(place, _)| place));
-    for text in [super::mermaid(&recording, &all), super::dot(&recording, &all), super::shiviz(&recording, &all)] {
-        assert!(text.contains("BRPOP jobs 0"), "{text}");
-    }
 }

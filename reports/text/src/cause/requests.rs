@@ -13,12 +13,12 @@ pub struct Request {
     /// Its index among the exchanges of the run.
     pub(crate) index: usize,
     /// Why it is suspect, in two or three words.
-    pub(crate) title: &'static str,
+    pub title: &'static str,
     /// `api → redis`.
     pub(crate) route: String,
     pub(crate) time: String,
-    pub(crate) text: String,
-    pub(crate) why: String,
+    pub text: String,
+    pub why: String,
 }
 
 impl Request {

@@ -19,7 +19,7 @@ use super::{About, Event, Lane, LaneAt, LaneKind, Name, Outcome, Place, Recordin
 use crate::collect::CollectSorted;
 use crate::program::command;
 use crate::stored;
-use crate::traffic::{Moment, Tap};
+use crate::traffic::{Decoder, Moment, new_decoder};
 
 /// The version of the trace format that this module reads.
 const VERSION: u64 = 1;
@@ -89,8 +89,10 @@ pub struct Reader {
     history: Map<String, Value>,
     /// Deliveries by cause, receiver and content, to recognise duplicates.
     delivered: sorted::Set<(Place, LaneAt, u64)>,
-    /// Decodes the packets of programs.
-    pub(super) tap: Tap,
+    /// `None` unless the nodes exchange packets, and this build can decode them.
+    decoder: Option<Box<dyn Decoder>>,
+    /// Whether the events are dropped as soon as they are read.
+    pub(super) is_streaming: bool,
 }
 
 /// How much a reader derives from the lines.
@@ -137,7 +139,7 @@ impl Reader {
         }
         match (line.number(Field::Time).map(Instant::nanos), line.number(Field::Id)) {
             (Some(at), Some(number)) if self.is_program => {
-                let decoded = self.decode(line, at);
+                let decoded = self.decode(line, at)?;
                 self.event(decoded.as_ref().unwrap_or(line), at, number)
             }
             (Some(at), Some(number)) => self.event(line, at, number),
@@ -148,10 +150,19 @@ impl Reader {
         }
     }
 
-    /// Returns the line of a program's event with its packets labelled, if it has any.
-    fn decode(&mut self, line: &Line, at: Instant) -> Option<Line> {
+    /// Returns the line of an event with its packets labelled, if it has any.
+    fn decode(&mut self, line: &Line, at: Instant) -> Result<Option<Line>, Unreadable> {
         let cause = line.number(Field::Cause).and_then(|cause| self.place(cause));
-        Line::parse(&self.tap.line(&line.to_json(), Moment { event: Place(self.numbers.len() as u32), at }, cause)?)
+        let (text, now) = (line.to_json(), Moment { event: Place(self.numbers.len() as u32), at });
+        match &mut self.decoder {
+            Some(decoder) => Ok(decoder.line(&text, now, cause).and_then(|labelled| Line::parse(&labelled))),
+            // Only a decoder can mask the credentials in a packet.
+            None if text.contains("\"packet\":") => Err(Unreadable::new(
+                "a packet, which this build cannot decode",
+                "read the trace with the full binary `shaketable`",
+            )),
+            None => Ok(None),
+        }
     }
 
     fn header(&mut self, line: &Value) -> Result<(), Unreadable> {
@@ -172,6 +183,7 @@ impl Reader {
         self.recording.about =
             About { tool: text("tool"), scenario: text("scenario"), protocol: text("protocol"), seed, unchecked };
         self.is_program = self.recording.about.protocol == "program";
+        self.decoder = self.is_program.then(|| new_decoder(self.is_streaming)).flatten();
         for (kind, nodes) in line["node-kinds"].as_object().into_iter().flatten() {
             let nodes = nodes.as_array().into_iter().flatten().filter_map(Value::as_str);
             self.recording.node_kinds.extend(nodes.map(|node| (node.to_owned(), kind.clone())));
@@ -338,7 +350,7 @@ impl Reader {
         self.lane("world", LaneKind::World);
         self.recording.omitted = self.window.as_ref().map(Window::omitted).unwrap_or_default();
         self.recording.reserve = self.window.and_then(Window::into_reserve);
-        self.recording.traffic = self.tap.traffic();
+        self.recording.traffic = self.decoder.as_ref().map_or_default(|decoder| decoder.traffic());
         let Spans { faults, down, .. } = self.spans;
         (self.recording.faults, self.recording.down) = (faults, down);
         mark_involved(&mut self.recording.operations, &self.history);

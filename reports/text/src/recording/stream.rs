@@ -28,7 +28,7 @@ impl Stream {
     pub fn new(states: bool) -> Stream {
         let mut reader = Reader::new();
         reader.depth = if states { Depth::States } else { Depth::Events };
-        reader.tap.forgets_events = true;
+        reader.is_streaming = true;
         reader.lane("world", LaneKind::World);
         Stream(reader)
     }

@@ -336,3 +336,12 @@ fn a_node_runs_once_it_acts_and_may_crash_as_it_resumes() {
     let ends: Vec<_> = reader.finish().unwrap().down.iter().map(|down| down.to.map(Instant::as_nanos)).collect();
     assert_eq!(ends, [Some(2), Some(3), None]);
 }
+
+#[test]
+fn a_packet_is_refused_unless_a_decoder_can_mask_it() {
+    let mut reader = Reader::new();
+    reader.line(&json!({ "trace": 1, "protocol": "program" })).unwrap();
+    let body = json!({ "packet": "tcp 40000>7000 ACK seq 0 ack 0 len 11", "data": "AUTH secret" });
+    let line = json!({ "id": 1, "t": 1, "kind": "message", "node": "db", "from": "api", "body": body });
+    assert!(reader.line(&line).unwrap_err().allowed.contains("the full binary"));
+}

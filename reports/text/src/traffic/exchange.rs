@@ -11,7 +11,7 @@ const MAX_TRANSIT: Span = Span::millis(500);
 const MAX_GLANCE: Span = Span::millis(20);
 
 /// The text of the request that stands for a TCP handshake. Only failed ones are kept.
-pub(super) const CONNECT: &str = "connect";
+pub const CONNECT: &str = "connect";
 
 /// A request with its response, or a message that a server sent without a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,7 +19,7 @@ pub struct Exchange {
     pub connection: usize,
     pub request: Option<Part>,
     pub response: Option<Part>,
-    pub(crate) is_error: bool,
+    pub is_error: bool,
     /// The first event that cut the exchange short. A response may still arrive afterwards.
     pub ending: Option<(Outcome, Moment)>,
 }
@@ -33,10 +33,10 @@ pub struct Part {
     /// When all of it, and all earlier bytes, had reached the receiver's machine.
     pub delivered: Option<Moment>,
     /// When its head, or another first part that a decoder reports, had arrived.
-    pub(super) head: Option<Moment>,
-    pub(super) is_complete: bool,
+    pub head: Option<Moment>,
+    pub is_complete: bool,
     /// The position in the stream after its last known byte.
-    pub(super) end: u64,
+    pub end: u64,
 }
 
 /// What became of a request.
@@ -105,7 +105,7 @@ impl Exchange {
         response.delivered.filter(|_| response.is_complete).or(response.head.filter(suffices))
     }
 
-    pub(crate) fn latency(&self) -> Option<Span> {
+    pub fn latency(&self) -> Option<Span> {
         Some(self.answered()?.at.since(self.request.as_ref()?.sent.at))
     }
 

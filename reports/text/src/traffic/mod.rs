@@ -1,47 +1,48 @@
-//! The requests and responses in the packets of programs.
+//! The requests and responses in the packets of a run.
 //!
-//! The reader of a trace passes each line through a `Tap`, before any details are dropped.
-//!
-//! | module | purpose |
-//! |---|---|
-//! | `tap` | finds the packets of a line, labels them and masks their credentials |
-//! | `packet` | a packet as a trace has it |
-//! | `connection`, `stream` | reassemble TCP streams, and follow their delivery |
-//! | `protocols` | detect a protocol by its content, and decode its messages |
-//! | `ledger`, `exchange` | pair requests with responses, and name their outcomes |
-//! | `secrets`, `preview` | find credentials in text, and make bytes printable |
-//! | `suspects` | chooses the requests that most likely explain a violation |
-//! | `listing` | filters requests, and writes them as text or JSON |
-//! | `live` | decodes a connection during its run, for faults that wait for a request |
+//! The reader of a trace passes each line through a [`Decoder`], before any details are dropped.
+//! `exchange` names the outcome of a request, `suspects` chooses those that most likely explain a
+//! violation, and `listing` filters them, and writes them as text or JSON.
 
-mod connection;
 mod exchange;
-mod ledger;
 mod listing;
-pub mod live;
-mod packet;
-mod preview;
-mod protocols;
-mod secrets;
-mod stream;
 pub(crate) mod suspects;
-mod tap;
-#[cfg(test)]
-pub(crate) mod tests;
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use shaketable_sim::base::time::Instant;
 
-pub use exchange::{Exchange, Outcome, Part};
+pub use exchange::{CONNECT, Exchange, Outcome, Part};
 pub use listing::{Selection, requests_json, requests_text};
-pub use packet::{dotted, omit_payload, write_payload};
-pub(crate) use tap::Tap;
 
 use crate::recording::Place;
 
-/// The decoded traffic of a run. It is empty unless the nodes are programs.
+/// Follows the packets in the lines of one trace.
+pub trait Decoder: Send {
+    /// Takes the line of an event. Returns the line to show, if that differs: with the labels of
+    /// its packets, and without their credentials.
+    fn line(&mut self, text: &str, now: Moment, cause: Option<Place>) -> Option<String>;
+
+    /// Returns the traffic of the lines so far.
+    fn traffic(&self) -> Traffic;
+}
+
+/// Creates a decoder. Its lists of events grow with the run, unless the argument is set.
+pub type NewDecoder = fn(forgets_events: bool) -> Box<dyn Decoder>;
+
+static DECODER: OnceLock<NewDecoder> = OnceLock::new();
+
+/// Lets this process read traces with packets. Further calls have no effect.
+pub fn register_decoder(new: NewDecoder) {
+    DECODER.get_or_init(|| new);
+}
+
+pub(crate) fn new_decoder(forgets_events: bool) -> Option<Box<dyn Decoder>> {
+    DECODER.get().map(|new| new(forgets_events))
+}
+
+/// The decoded traffic of a run. It is empty unless the nodes exchange packets.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Traffic {
     /// In the order of their first packets.
@@ -85,20 +86,7 @@ impl fmt::Display for Address {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Moment {
     pub event: Place,
-    pub(crate) at: Instant,
-}
-
-/// An end of a connection. It is also an index.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Side {
-    Client,
-    Server,
-}
-
-impl Side {
-    fn other(self) -> Side {
-        if self == Side::Client { Side::Server } else { Side::Client }
-    }
+    pub at: Instant,
 }
 
 impl Traffic {

@@ -16,8 +16,8 @@ use shaketable_histories::models;
 use shaketable_reports::page::page;
 use shaketable_text::{Exit, call_program, limit_width};
 
-use crate::cli::{Look, hints};
 use crate::commands::dispatch::{Command, CommandLine, Extension, Session, parse, restarts};
+use crate::options::{Look, hints};
 use crate::output::progress::Show;
 use crate::output::unoptimized;
 
@@ -60,7 +60,7 @@ pub fn execute(mut registry: Registry, extension: Option<&dyn Extension>, words:
     if is_unoptimized && !look.quiet && look.progress != Show::None {
         unoptimized::note_if_long();
     }
-    let session = Session { look, tables, command_line };
+    let session = Session { look, tables, command_line, guides: extension.map(Extension::guides) };
     let dispatch = || match (extension, own) {
         (Some(extension), own) => extension.dispatch(&session, &matches, own),
         (None, own) => session.dispatch(own.expect("only an extension has other commands")),

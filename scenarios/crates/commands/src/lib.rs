@@ -11,11 +11,11 @@
 #![allow(rustdoc::private_intra_doc_links)]
 #![allow(missing_docs, reason = "some items are public only because another internal crate uses them")]
 
-pub mod cli;
 pub mod commands;
 pub mod describe;
 mod entry;
 mod input;
+pub mod options;
 pub mod output;
 mod regressions;
 pub mod search;

@@ -27,6 +27,9 @@ pub mod stored;
 pub mod sweep;
 pub mod trace;
 
+// Only its features matter, as the manifest explains.
+use once_cell as _;
+
 // The helpers of tests name this crate, because the crates above it include them too.
 #[cfg(test)]
 extern crate self as shaketable_core;

@@ -10,9 +10,8 @@ use shaketable_core::scenario::tables::Tables;
 use shaketable_sim::param::{ParamError, Raw};
 
 use crate::compose::{self, build, images, secrets};
-use crate::implied;
 use crate::prepare::{Needs, prepare};
-use crate::workload::{maelstrom, workloads};
+use crate::{implied, reference};
 
 /// The back end for Linux programs, and its commands.
 pub struct Programs;
@@ -32,6 +31,7 @@ impl Backend for Programs {
     }
 
     fn prepare(&self, root: &Raw, file: &Path, text: &str, tables: &Tables) -> Result<Prepared, Vec<ParamError>> {
+        crate::decoders::register();
         let revealed = secrets::reveal(root, file);
         if !revealed.errors.is_empty() {
             return Err(revealed.errors);
@@ -77,11 +77,11 @@ impl Backend for Programs {
         if counts.is_empty() { "# not measured, because no program ran\n".to_owned() } else { counts + &unreached }
     }
 
+    fn schema(&self, tables: &Tables) -> serde_json::Value {
+        reference::program_schema(tables)
+    }
+
     fn reference(&self) -> Reference {
-        Reference {
-            workloads: workloads(),
-            maelstrom_workloads: maelstrom::workloads(),
-            maelstrom_properties: maelstrom::properties(),
-        }
+        reference::reference()
     }
 }

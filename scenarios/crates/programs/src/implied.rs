@@ -1,12 +1,12 @@
 //! Adds the keys that a scenario of programs implies, before it is read.
 
 use shaketable_core::input::selection::Selection;
-use shaketable_core::runtime::keys::{CONTAINER, PROGRAM};
 use shaketable_core::scenario::load::{Included, is_compose, set_default};
 use shaketable_core::stored::program_cases;
 use shaketable_sim::param::{Entry, Raw, RawKind};
 
 use crate::compose;
+use crate::keys::{CONTAINER, PROGRAM};
 
 /// Expands the Compose files of a scenario, and adds its defaults. `included` has the files that
 /// were read before.

@@ -5,7 +5,6 @@ use std::cell::Cell;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use shaketable_core::runtime::keys::{MAELSTROM, PROGRAM};
 use shaketable_core::runtime::workers;
 use shaketable_core::scenario::backend::Prepared;
 use shaketable_sim::base::id::NodeId;
@@ -15,6 +14,8 @@ use shaketable_sim::param::{Args, ParamError, Raw};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::ProtocolType;
 
+use crate::generator::Episodes;
+use crate::keys::{MAELSTROM, PROGRAM};
 use crate::load::{configures_clients, load, text};
 use crate::machine::config::Config;
 use crate::machine::snapshots;
@@ -75,6 +76,7 @@ pub(crate) fn prepare(
         |help| vec![written.unwrap_or(name).error(format!("this interface has no workload `{workload}`")).help(help)];
     let protocol = protocol(&program, workload, has_clients).map_err(unsupported)?;
     Ok(Prepared {
+        generator: &Episodes,
         runtime: Box::leak(Box::new(Supervised::new(program, discovery.take()))),
         protocol: Box::leak(Box::new(protocol)),
         args,

@@ -114,7 +114,8 @@ fn the_pages_omit_no_declaration_and_no_text() {
     let (tables, prose) = (shipped(), prose());
     let is_shown = |text: &str| memchr::memmem::find(prose.as_bytes(), text.as_bytes()).is_some();
     let declared = meanings(&tables).into_iter().map(|meaning| summary(&meaning));
-    let texts = declared.chain(texts::entries().into_iter().flat_map(|entry| entry.paragraphs));
+    let texts =
+        declared.chain(texts::entries(tables.backend_reference().texts).into_iter().flat_map(|entry| entry.paragraphs));
     let missing = Vec::from_iter(texts.filter(|text| !is_shown(&escape(text)) && !is_shown(&capitalized(text))));
     assert!(missing.is_empty(), "check the kinds and names of {missing:#?}");
 }
@@ -148,7 +149,7 @@ fn the_examples_load_and_each_of_their_properties_has_an_entry() {
     let (tables, prose, scenarios) = (shipped(), prose(), scenarios());
     let explain = explainer(&tables);
     let backend = tables.backend_reference();
-    for workload in backend.workloads.into_iter().chain(backend.maelstrom_workloads) {
+    for workload in backend.workloads.into_iter().flat_map(|set| set.workloads) {
         assert!(scenarios.iter().any(|it| it.workload.name == workload.name), "add an example of {}", workload.name);
     }
     let protocols = scenarios.iter().map(|scenario| scenario.protocol).chain(tables.protocols);

@@ -334,6 +334,11 @@ impl Recovery {
             {
                 rule.demand(is_read, client, cluster.end);
             }
+            // A read of the audit does not end the outage of the workload.
+            let mut own = cluster.history.iter().rev().filter(|op| op.id.client != cluster.plan.clients.auditor());
+            if let Some(failed) = own.find(|op| op.is_read == is_read).filter(|last| !last.returned) {
+                rule.demand(is_read, failed.id.client, cluster.end);
+            }
         }
         for client in cluster.clients() {
             let state = cluster.client(client);

@@ -76,10 +76,14 @@ impl Connection {
         self.queue[0].sides()
     }
 
-    /// Returns the time that the rest of its first message takes at its present rate.
+    /// Returns the part of its first message that has yet to be sent, in the unit of `progress`.
+    fn rest(&self) -> u128 {
+        (u128::from(self.queue[0].size) * NANOS_PER_SECOND).saturating_sub(self.progress)
+    }
+
+    /// Returns the time that this takes at its present rate.
     fn remaining(&self) -> Span {
-        let rest = (u128::from(self.queue[0].size) * NANOS_PER_SECOND).saturating_sub(self.progress);
-        Span::nanos(u64::try_from(rest.div_ceil(u128::from(self.rate.max(1)))).unwrap_or(u64::MAX))
+        Span::nanos(u64::try_from(self.rest().div_ceil(u128::from(self.rate.max(1)))).unwrap_or(u64::MAX))
     }
 }
 
@@ -134,7 +138,7 @@ impl Interfaces {
         let mut finished = Vec::new();
         self.active.retain(|_, connection| {
             connection.progress += elapsed * u128::from(connection.rate);
-            while !connection.queue.is_empty() && connection.remaining() == Span::ZERO {
+            while !connection.queue.is_empty() && connection.rest() == 0 {
                 let transfer = connection.queue.pop_front().expect("it is not empty");
                 (connection.bytes, connection.progress) = (connection.bytes - transfer.size, 0);
                 finished.push(transfer);

@@ -26,7 +26,7 @@ impl Waits {
     /// Ends the waits of the dropped arrivals that no request has followed.
     pub(super) fn end_dropped(&mut self, end: Instant) {
         for since in self.dropped.drain(..) {
-            let until = if since < self.served { self.served } else { end };
+            let until = if since < self.served { self.served } else { end.max(since) };
             self.ended.push(Wait::of_arrival(since, until, Fate::Dropped));
         }
     }

@@ -49,6 +49,8 @@ pub struct Waits {
     fastest: Option<Span>,
     /// The time of the last success.
     served: Instant,
+    /// That of the last failure.
+    failed: Instant,
     /// The end of the measured interval, once the run has reached it.
     closed: Option<Instant>,
     /// Whether the cluster was unavailable then.
@@ -174,6 +176,7 @@ impl Waits {
             counts: Counts::default(),
             fastest: None,
             served: Instant::ZERO,
+            failed: Instant::ZERO,
             closed: None,
             has_closed_in_downtime: false,
             outages: Outages::new(settings.timeout),
@@ -258,6 +261,7 @@ impl Waits {
         }
         state.has_timed_out = now.since(request.since) >= self.settings.timeout;
         state.waiter.fail(now);
+        self.failed = now;
         self.outages.fail(request.class, now);
         self.downtime.on_outcome(client, request.key, true);
     }
@@ -316,7 +320,8 @@ impl Waits {
             let pause = client.waiter.skip_pause(now);
             client.earlier.iter_mut().for_each(|(at, _)| *at += pause);
         }
-        self.end_dropped(now);
+        // Nothing is known about the time since the clients stopped.
+        self.end_dropped(self.failed.max(self.served));
     }
 
     /// Returns whether a measured request is queued or in flight.

@@ -75,6 +75,8 @@ pub(super) struct Outages {
     classes: [Waiter; 3],
     /// The longest total outage since each class last succeeded. Indexed likewise.
     totals: [Span; 3],
+    /// The pauses that were excluded from each open wait, and have thereby postponed its start.
+    skipped: [Span; 3],
     timeout: Span,
     longest: Outage,
     /// How the longest one has ended.
@@ -88,6 +90,7 @@ impl Outages {
         Outages {
             classes: [Waiter::new(timeout); 3],
             totals: [Span::ZERO; 3],
+            skipped: [Span::ZERO; 3],
             timeout,
             longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All, total: Span::ZERO },
             ending: Ending::Success,
@@ -118,24 +121,32 @@ impl Outages {
         self.measure_total(now);
         for affects in [Affected::All, class] {
             self.measure(affects, if has_timed_out { Ending::Retry } else { Ending::Success }, load_end, now);
-            self.totals[affects as usize] = Span::ZERO;
+            (self.totals[affects as usize], self.skipped[affects as usize]) = (Span::ZERO, Span::ZERO);
             self.classes[affects as usize].succeed(now);
         }
     }
 
     pub(super) fn restart(&mut self, now: Instant) {
         self.classes.iter_mut().for_each(|waiter| waiter.restart(now));
+        self.skipped = [Span::ZERO; 3];
     }
 
     pub(super) fn skip_pause(&mut self, now: Instant) {
-        for class in &mut self.classes {
-            class.skip_pause(now);
+        for (class, skipped) in self.classes.iter_mut().zip(&mut self.skipped) {
+            *skipped = *skipped + class.skip_pause(now);
         }
     }
 
+    /// Returns when the open wait of a class began, if that was before `load_end`.
+    fn start(&self, class: usize, load_end: Instant) -> Option<Instant> {
+        let since = self.classes[class].since()?.since(Instant::ZERO + self.skipped[class]);
+        Some(Instant::ZERO + since).filter(|start| *start < load_end)
+    }
+
     pub(super) fn finish(&mut self, load_end: Instant, end: Instant) {
-        let mut measured = self.classes.iter().filter(|class| class.since().is_some_and(|since| since < load_end));
-        self.is_unfinished = measured.any(|class| class.has_failed() || class.length(end) > self.timeout);
+        self.is_unfinished = self.classes.iter().enumerate().any(|(index, class)| {
+            self.start(index, load_end).is_some() && (class.has_failed() || class.length(end) > self.timeout)
+        });
         self.measure_total(end);
         for affects in [Affected::All, Affected::Writes, Affected::Reads] {
             self.measure(affects, Ending::EndOfRun, load_end, end);
@@ -155,10 +166,9 @@ impl Outages {
 
     #[inline]
     fn measure(&mut self, affects: Affected, ending: Ending, load_end: Instant, now: Instant) {
-        let waiter = &self.classes[affects as usize];
-        let duration = waiter.length(now);
+        let duration = self.classes[affects as usize].length(now);
         if duration > self.longest.duration
-            && let Some(start) = waiter.since().filter(|start| *start < load_end)
+            && let Some(start) = self.start(affects as usize, load_end)
         {
             self.longest = Outage { start, duration, affects, total: self.totals[affects as usize] };
             self.ending = ending;

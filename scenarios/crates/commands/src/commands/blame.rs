@@ -38,8 +38,8 @@ use shaketable_text::{
 use shaketable_verdicts::necessity::Rigor;
 
 use super::shrink::OUT;
-use crate::cli::number::{number, number_in};
-use crate::cli::{Format, Look, Which};
+use crate::options::number::{number, number_in};
+use crate::options::{Format, Look, Which};
 use crate::output::progress::{PAUSE, Show};
 use crate::search::blame::{Failure, Means, change_points, curve};
 use crate::search::nearest::{FailedRun, near};

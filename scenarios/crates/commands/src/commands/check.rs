@@ -26,9 +26,9 @@ use shaketable_sim::check::transactions::Assumptions;
 use shaketable_text::Style;
 use shaketable_text::{Checked, Exit, Wrong, checked, checked_json, checked_verdict, command, wrong};
 
-use crate::cli::number::number_in;
-use crate::cli::{Format, Look};
 use crate::input::history_files;
+use crate::options::number::number_in;
+use crate::options::{Format, Look};
 use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 

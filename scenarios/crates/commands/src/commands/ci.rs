@@ -26,8 +26,8 @@ use shaketable_sim::base::time::Span;
 use shaketable_text::{Checklist, Ci, Exit, Style};
 
 use super::{elapsed, refuse};
-use crate::cli::number::{number, number_in};
-use crate::cli::{Details, Look};
+use crate::options::number::{number, number_in};
+use crate::options::{Details, Look};
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
 

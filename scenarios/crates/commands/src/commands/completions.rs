@@ -8,7 +8,7 @@ use serde_json::json;
 use shaketable_core::output::terminal::print;
 use shaketable_text::Exit;
 
-use crate::cli::Format;
+use crate::options::Format;
 
 /// Prints a completion script for a shell.
 ///

@@ -30,7 +30,7 @@ use shaketable_text::{Exit, Side, command, counted, grouped, headline};
 
 use super::replay::{self, Replay};
 use super::{refuse, shrink};
-use crate::cli::{Format, Look, Which};
+use crate::options::{Format, Look, Which};
 use crate::output::progress::Show;
 use crate::output::report_file::can_save_into;
 

@@ -20,8 +20,8 @@ use shaketable_sim::base::time::{Instant as SimulatedTime, Span};
 use shaketable_text::{DiffReport, DiffedRun, Difference, Exit, Side, Style, command, counted, difference};
 
 use super::blame::failing;
-use crate::cli::number::number;
-use crate::cli::{Format, Look, Which};
+use crate::options::number::number;
+use crate::options::{Format, Look, Which};
 use crate::output::progress::Progress;
 use crate::search::nearest::nearest;
 

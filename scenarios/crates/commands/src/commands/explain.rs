@@ -7,8 +7,8 @@ use shaketable_core::output::terminal::{print, tell};
 use shaketable_core::scenario::tables::Tables;
 use shaketable_text::Exit;
 
-use crate::cli::Format;
 use crate::describe;
+use crate::options::Format;
 
 /// Explains a name.
 ///

@@ -13,8 +13,8 @@ use shaketable_core::scenario::tables::Tables;
 use shaketable_text::{Exit, Style};
 
 use super::refuse;
-use crate::cli::{Format, Look};
 use crate::describe::{self, What};
+use crate::options::{Format, Look};
 
 #[derive(Args, Debug)]
 pub struct List {

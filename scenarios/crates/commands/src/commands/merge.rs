@@ -22,10 +22,10 @@ use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_text::Exit;
 
 use super::{hunt, refuse, report, warn};
-use crate::cli::{Details, Format, Look};
+use crate::options::{Details, Format, Look};
 use crate::output::junit::Junit;
 use crate::output::report_file::{Report, can_save_into};
-use crate::search::hunt::Merged;
+use crate::search::hunt::{Guides, Merged};
 use crate::shards::{self, Executable, Flaw, Refusal, Sheet};
 use crate::triage::{Baseline, Collector};
 
@@ -62,13 +62,18 @@ pub struct Merge {
 ///
 /// # Errors
 /// If they cannot be printed.
-pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exit> {
+pub(super) fn merge(
+    args: &Merge,
+    look: &Look,
+    tables: Tables,
+    guides: Option<&'static dyn Guides>,
+) -> io::Result<Exit> {
     if !args.report.can_be_written() || !can_save_into(&args.out) {
         return Ok(Exit::Usage);
     }
     let files = shard_files(&args.paths);
     if files.iter().any(|file| Merged::is_shard(file)) {
-        return merge_hunt(&files, args, look, tables);
+        return merge_hunt(&files, args, look, tables, guides);
     }
     let collector = match Collector::new((&args.report, &args.baseline), &args.out, tables, look.quiet) {
         Ok(collector) => collector,
@@ -104,7 +109,13 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look, exit)
 }
 
-fn merge_hunt(files: &[PathBuf], args: &Merge, look: &Look, tables: Tables) -> io::Result<Exit> {
+fn merge_hunt(
+    files: &[PathBuf],
+    args: &Merge,
+    look: &Look,
+    tables: Tables,
+    guides: Option<&'static dyn Guides>,
+) -> io::Result<Exit> {
     if let Some(other) = files.iter().find(|file| !Merged::is_shard(file)) {
         let other = other.display();
         return Ok(refuse(
@@ -119,8 +130,9 @@ fn merge_hunt(files: &[PathBuf], args: &Merge, look: &Look, tables: Tables) -> i
         baseline: &args.baseline,
         look,
         tables,
+        guides,
     };
-    match Merged::read(files) {
+    match Merged::read(files, guides) {
         Ok(merged) => hunt::merge(merged, &args.out, &output),
         Err(Refusal { exit, text }) => {
             tell(&text);

@@ -19,9 +19,9 @@ use shaketable_sim::param::nearest;
 use shaketable_text::recording::Recording;
 use shaketable_text::{Exit, Side, Style, visible};
 
-use crate::cli::number::number;
-use crate::cli::{Look, Which};
 use crate::input::alert_rules::alert_names;
+use crate::options::number::number;
+use crate::options::{Look, Which};
 
 #[derive(Args, Debug)]
 pub struct MetricsArgs {

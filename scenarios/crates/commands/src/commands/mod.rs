@@ -40,7 +40,7 @@ use shaketable_sim::base::time::Span;
 use shaketable_sim::check::Verdict;
 use shaketable_text::{BEYOND_ASSUMPTIONS, Checklist, Exit, Summary};
 
-use crate::cli::{Details, Format, Look};
+use crate::options::{Details, Format, Look};
 use crate::output::report_file::Report;
 use crate::triage::Collector;
 

@@ -30,9 +30,9 @@ use shaketable_verdicts::fix::MAX_RUNS;
 
 use super::refuse;
 use super::shrink::OUT;
-use crate::cli::Which;
-use crate::cli::number::{number, number_in};
-use crate::cli::{Format, Look};
+use crate::options::Which;
+use crate::options::number::{number, number_in};
+use crate::options::{Format, Look};
 use crate::output::junit::Junit;
 use crate::regressions::{self, Accept, Added, Renewed};
 

@@ -50,8 +50,8 @@ use shaketable_verdicts::result;
 
 use super::next_step::next_step;
 use super::shrink::OUT;
-use crate::cli::number::number_in;
-use crate::cli::{Format, Look, Which};
+use crate::options::number::number_in;
+use crate::options::{Format, Look, Which};
 use crate::output::junit::Junit;
 
 const NOTHING_TESTED: &str = "nothing tested";

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use shaketable_core::output::terminal::print;
+use shaketable_core::output::terminal::{print, tell};
 use shaketable_core::scenario::schema;
 use shaketable_core::scenario::tables::Tables;
 use shaketable_text::Exit;
@@ -11,7 +11,14 @@ use shaketable_text::Exit;
 ///
 /// # Errors
 /// If it cannot be printed.
-pub(super) fn schema(tables: &Tables, of_programs: bool) -> io::Result<Exit> {
-    let schema = if of_programs { schema::program_schema(tables) } else { schema::schema(tables) };
+pub(super) fn schema(tables: &Tables, of_backend: bool) -> io::Result<Exit> {
+    let schema = match (of_backend, tables.backend) {
+        (false, _) => schema::schema(tables),
+        (true, Some(backend)) => backend.schema(tables),
+        (true, None) => {
+            tell(&format!("error: this build has no such schema\n  = help: {}\n", tables.backend_help()));
+            return Ok(Exit::Usage);
+        }
+    };
     print(&format!("{schema:#}\n")).map(|()| Exit::Pass)
 }

@@ -33,8 +33,8 @@ use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::time::Span;
 use shaketable_text::{Exit, Shrunk, Side, Style, command, counted, headline, shrunk_json, shrunk_text};
 
-use crate::cli::number::number;
-use crate::cli::{Format, Look, Which};
+use crate::options::number::number;
+use crate::options::{Format, Look, Which};
 use crate::output::progress::Show;
 use crate::search::shrink::{Failing, shrink as make_smaller};
 

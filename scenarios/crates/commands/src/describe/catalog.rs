@@ -1,8 +1,8 @@
 //! Every name that `explain` and the generated reference describe, collected from its declaration.
 
-use shaketable_core::runtime::keys::{self, PROGRAM, WorkloadEntry, operations};
+use shaketable_core::scenario::backend::{KeyTable, Reference, WorkloadEntry, WorkloadSet};
 use shaketable_core::scenario::tables::{SECTIONS, TOP, Tables};
-use shaketable_core::scenario::texts;
+use shaketable_core::scenario::texts::{self, TextFile};
 use shaketable_histories::models::{self, Model};
 use shaketable_sim::check::CHECKS;
 use shaketable_sim::check::invariant::Property;
@@ -102,40 +102,22 @@ impl Meaning {
     }
 }
 
-/// The tables of scenarios of programs, each with its description and its path.
-pub(super) const PROGRAM_TABLES: [(&str, &str, &[Param]); 12] = [
-    ("`[program]`", "program", keys::PARAMS),
-    ("`[program.maelstrom]`", "program.maelstrom", keys::MAELSTROM_KEYS),
-    ("`[program.groups.NAME]`", "program.groups.NAME", keys::GROUP),
-    ("a group's `healthcheck`", "program.groups.NAME.healthcheck", keys::HEALTHCHECK),
-    ("a group's `ipam`", "program.groups.NAME.ipam", keys::IPAM),
-    ("a mounted file that is a table", "program.groups.NAME.mounted-files.PATH", keys::MOUNTED_FILE),
-    ("`[program.test]`", "program.test", keys::TEST),
-    ("`[program.operations]`, beside the operations", "program.operations", operations::SETTINGS),
-    ("a step of an operation", "program.operations.NAME", operations::STEP),
-    ("a condition that is a table", "program.operations.NAME.CONDITION", operations::CONDITION),
-    ("a list, `NAME = { each = … }`", "program.NAME", keys::LIST),
-    ("`[clients]`", "clients", keys::PROGRAM_CLIENTS),
-];
-
-/// The keys of `[program]` that most scenarios need.
-pub(super) const COMMON_KEYS: [&str; 12] =
-    ["compose", "test", "command", "groups", "env", "files", "setup", "init", "start", "log", "ports", "operations"];
-
 /// Returns all meanings, in the order in which they are shown.
 pub fn meanings(tables: &Tables) -> Vec<Meaning> {
     let mut catalog = Catalog(Vec::new());
     tables.protocols.iter().for_each(|protocol| catalog.add_protocol(protocol, tables));
     catalog.add_schedule();
     tables.all_faults().for_each(|fault| catalog.add_fault(fault));
-    if tables.protocol(PROGRAM).is_none() {
-        catalog.add_program();
+    let backend = tables.backend_reference();
+    if tables.backend.is_some() && tables.protocol(backend.protocol).is_none() {
+        catalog.add_backend(&backend);
     }
     catalog.add_workloads(tables);
-    catalog.add_checks();
+    catalog.add_workload_sets(&backend.workloads);
+    catalog.add_checks(backend.checks);
     catalog.add_tables();
-    catalog.add_keys(tables);
-    catalog.add_texts();
+    catalog.add_keys(tables, &backend);
+    catalog.add_texts(backend.texts);
     catalog.0
 }
 
@@ -236,22 +218,20 @@ impl Catalog {
         meaning.blocks.push(Block::CommonKeys(common));
     }
 
-    fn add_program(&mut self) {
-        let meaning = self.add(Some("program-keys"), &[PROGRAM], "a protocol", keys::DOC);
-        let common = COMMON_KEYS.iter().filter_map(|name| keys::PARAMS.iter().find(|key| key.name == *name));
-        let listing = Listing::Links { page: "program-keys", prefix: "program." };
-        meaning.list("The keys that most scenarios need", listing, &mut common.map(|key| (key.name, key.doc)));
-        for (table, path, params) in PROGRAM_TABLES {
-            meaning.keys(&format!("Keys of {table}"), path, params);
+    fn add_backend(&mut self, backend: &Reference) {
+        let Reference { protocol, doc, page, nodes, common_keys, tables, invariants, .. } = backend;
+        let meaning = self.add(Some(page), &[protocol], "a protocol", doc);
+        let listing = Listing::Links { page, prefix: backend.key_prefix };
+        meaning.list("The keys that most scenarios need", listing, &mut common_keys.iter().map(|it| (it.name, it.doc)));
+        for KeyTable { title, path, params } in tables {
+            meaning.keys(&format!("Keys of {title}"), path, params);
         }
-        for (name, doc) in
-            [(keys::NO_UNPLANNED_EXIT, keys::NO_UNPLANNED_EXIT_DOC), keys::READY_AFTER_HEAL, keys::VALID_RESULTS]
-        {
-            self.add_property(name, "programs", doc);
+        for Property { name, doc } in invariants {
+            self.add_property(name, nodes, doc);
         }
-        // Programs with `consensus` have it too.
+        // Its scenarios may declare a consensus group.
         if !self.0.iter().any(|known| known.has_name(ELECTION_SAFETY.name)) {
-            self.add_property(ELECTION_SAFETY.name, "programs", ELECTION_SAFETY.doc);
+            self.add_property(ELECTION_SAFETY.name, nodes, ELECTION_SAFETY.doc);
         }
     }
 
@@ -263,28 +243,26 @@ impl Catalog {
                 .blocks
                 .push(Block::CommonKeys(format!("Keys common to all workloads: {common}.")));
         }
-        let backend = tables.backend_reference();
-        for workload in backend.workloads {
-            self.add_program_workload(workload, "a workload of programs");
-            for property in workload.properties {
-                self.add_property(property.name, &format!("the workload `{}`", workload.name), property.doc);
+    }
+
+    fn add_workload_sets(&mut self, sets: &[WorkloadSet]) {
+        for WorkloadSet { nodes, workloads, shared_properties } in sets {
+            for &WorkloadEntry { name, doc, params, properties } in workloads {
+                self.add(Some("workloads"), &[name], &format!("a workload of {nodes}"), doc)
+                    .keys("Keys of `[clients]`", "clients", params)
+                    .list("Properties", PROPERTIES, &mut properties.iter().map(|it| (it.name, it.doc)));
+                for property in properties.iter().filter(|_| shared_properties.is_empty()) {
+                    self.add_property(property.name, &format!("the workload `{name}`"), property.doc);
+                }
+            }
+            for property in shared_properties {
+                self.add_property(property.name, nodes, property.doc);
             }
         }
-        for workload in backend.maelstrom_workloads {
-            self.add_program_workload(workload, "a workload of Maelstrom nodes");
-        }
-        for property in backend.maelstrom_properties {
-            self.add_property(property.name, "Maelstrom nodes", property.doc);
-        }
     }
 
-    fn add_program_workload(&mut self, WorkloadEntry { name, doc, params, properties }: WorkloadEntry, kind: &str) {
-        let meaning = self.add(Some("workloads"), &[name], kind, doc).keys("Keys of `[clients]`", "clients", params);
-        meaning.list("Properties", PROPERTIES, &mut properties.iter().map(|it| (it.name, it.doc)));
-    }
-
-    fn add_checks(&mut self) {
-        for (name, doc) in CHECKS.iter().chain(super::PROGRAM_CHECKS) {
+    fn add_checks(&mut self, of_backend: &'static [(&'static str, &'static str)]) {
+        for (name, doc) in CHECKS.iter().chain(of_backend) {
             self.add(Some("checks"), &[name], "a check", doc);
         }
         for (name, doc) in LEVELS {
@@ -315,7 +293,7 @@ impl Catalog {
     }
 
     /// Adds every key of every table.
-    fn add_keys(&mut self, tables: &Tables) {
+    fn add_keys(&mut self, tables: &Tables, backend: &Reference) {
         self.add_table("a top-level key", TOP);
         for section in SECTIONS {
             self.add_table(&format!("a key of `[{}]`", section.name), section.params);
@@ -323,14 +301,15 @@ impl Catalog {
         for protocol in tables.protocols {
             self.add_table(&format!("a key of `[{}]`", protocol.name), protocol.params);
         }
-        for (table, _, params) in PROGRAM_TABLES {
-            self.add_table(&format!("a key of {table}, for programs"), params);
+        let nodes = backend.nodes;
+        for KeyTable { title, params, .. } in &backend.tables {
+            self.add_table(&format!("a key of {title}, for {nodes}"), params);
         }
         for workload in tables.workloads {
             self.add_table(&format!("a key of `[clients]`, with `workload = \"{}\"`", workload.name), workload.params);
         }
-        for WorkloadEntry { name, params, .. } in tables.backend_reference().workloads {
-            self.add_table(&format!("a key of `[clients]`, with `workload = \"{name}\"` for programs"), params);
+        for WorkloadEntry { name, params, .. } in backend.own_workloads() {
+            self.add_table(&format!("a key of `[clients]`, with `workload = \"{name}\"` for {nodes}"), params);
         }
         for fault in tables.all_faults() {
             self.add_table(&format!("a key of the fault `{}`", fault.name), fault.params);
@@ -354,8 +333,8 @@ impl Catalog {
         }
     }
 
-    fn add_texts(&mut self) {
-        for texts::Entry { page, kind, names, paragraphs } in texts::entries() {
+    fn add_texts(&mut self, of_backend: &[TextFile]) {
+        for texts::Entry { page, kind, names, paragraphs } in texts::entries(of_backend) {
             match self.0.iter_mut().find(|known| known.kind == kind && known.has_name(names[0])) {
                 Some(known) => known.details.extend(paragraphs),
                 // A custom program lacks the built-in protocols, and so it omits their details.

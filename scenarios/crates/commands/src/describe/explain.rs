@@ -142,13 +142,11 @@ fn value_form(param: &Param) -> String {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_core::runtime::keys::PROGRAM;
     use shaketable_core::scenario::tables::{SECTIONS, TOP};
     use shaketable_sim::faults::SCHEDULE;
     use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
     use shaketable_text::{Judgement, Outcome};
 
-    use super::super::catalog::{COMMON_KEYS, PROGRAM_TABLES};
     use super::*;
     use crate::testing::stand_ins::tables;
 
@@ -164,7 +162,6 @@ mod tests {
     fn an_unknown_name_is_met_with_the_nearest() {
         let unknown = |name| explain(name, &tables()).expect_err("unknown");
         assert_eq!(unknown("forget-vote"), "unknown name `forget-vote`; did you mean `forgets-vote`?");
-        assert!(explain("env", &tables()).is_ok_and(|text| text.contains("`[program.groups.NAME]`")));
         assert_eq!(unknown("zebra"), "unknown name `zebra`; `shaketable list --help` shows the lists of names");
         assert_eq!(unknown(""), "unknown name ``; `shaketable list --help` shows the lists of names");
     }
@@ -214,8 +211,7 @@ mod tests {
         let tables = crate::testing::shipped();
         let sections = SECTIONS.iter().map(|section| section.params);
         let faults = tables.all_faults().map(|kind| kind.params);
-        let programs = PROGRAM_TABLES.iter().map(|(.., params)| *params);
-        let all = sections.chain(faults).chain(programs).chain([TOP, SCHEDULE, WHEN, ON_MESSAGE]);
+        let all = sections.chain(faults).chain([TOP, SCHEDULE, WHEN, ON_MESSAGE]);
         let (mut pending, explain): (Vec<&Param>, _) = (all.flatten().collect(), explainer(&tables));
         while let Some(param) = pending.pop() {
             let text = explain(param.name).unwrap_or_else(|unknown| panic!("{unknown}"));
@@ -223,15 +219,6 @@ mod tests {
             if let Shape::Table(inner) | Shape::ChoiceOrTable(_, inner) = param.shape {
                 pending.extend(inner);
             }
-        }
-    }
-
-    #[test]
-    fn the_common_keys_of_programs_exist_and_come_first() {
-        let text = explain(PROGRAM, &crate::testing::shipped()).expect("a known name");
-        let (first, _) = text.split_once("Keys of `[program]`").expect("the full list");
-        for key in COMMON_KEYS {
-            assert!(first.contains(&format!("\n  {key} ")), "{key}: {first}");
         }
     }
 

@@ -1,7 +1,6 @@
 //! The texts of `list` and `explain`, printed from the tables of scenario files.
 
 use serde_json::{Map, Value as Json, json};
-use shaketable_core::runtime::keys::PROGRAM;
 use shaketable_core::scenario::tables::Tables;
 use shaketable_core::scenario::{Expected, Scenario};
 use shaketable_histories::models::{self, Model};
@@ -16,18 +15,6 @@ mod layout;
 
 pub(crate) use explain::explain;
 pub use explain::explainer;
-
-/// The checks whose properties are named by programs and their scenarios.
-const PROGRAM_CHECKS: &[(&str, &str)] = &[
-    ("assertion", "programs: the assertions that they report hold (`assertion/ID`)"),
-    (
-        "log",
-        "programs: no log line matches a pattern of `never` in `[program.log]`, and each pattern of `sometimes` has a match (`log/NAME` names the pattern)",
-    ),
-    ("command", "programs: every test command and suite passes (`command/NAME`)"),
-    ("race", "programs: two concurrent requests of a suite act as in one of their orders (`race/state`, `race/error`)"),
-    ("history", "programs: the history that tests record is valid (`history/MODEL`)"),
-];
 
 /// A kind of thing that `list` can show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
@@ -125,7 +112,7 @@ fn rows(what: What, tables: &Tables) -> Vec<Row> {
         }
         What::Faults => tables.all_faults().map(|fault| plain(fault.name, fault.doc)).collect(),
         What::Checks => {
-            let checks = CHECKS.iter().chain(PROGRAM_CHECKS).map(|(name, doc)| plain(name, doc));
+            let checks = CHECKS.iter().chain(tables.backend_reference().checks).map(|(name, doc)| plain(name, doc));
             let properties = tables.protocols.iter().flat_map(|protocol| {
                 catalog::promises(protocol).map(|property| {
                     let more = vec![("protocol", protocol.name.to_owned())];
@@ -136,11 +123,12 @@ fn rows(what: What, tables: &Tables) -> Vec<Row> {
         }
         What::Levels => LEVELS.iter().map(|(name, doc)| plain(name, doc)).collect(),
         What::Workloads => {
-            let of_programs = tables.backend_reference().workloads.into_iter().map(|workload| Row {
-                more: vec![("protocol", PROGRAM.to_owned())],
+            let backend = tables.backend_reference();
+            let of_backend = backend.own_workloads().iter().map(|workload| Row {
+                more: vec![("protocol", backend.protocol.to_owned())],
                 ..plain(workload.name, workload.doc)
             });
-            tables.workloads.iter().map(|workload| plain(workload.name, workload.doc)).chain(of_programs).collect()
+            tables.workloads.iter().map(|workload| plain(workload.name, workload.doc)).chain(of_backend).collect()
         }
         What::Models => {
             let row = |model: &Model| {

@@ -76,7 +76,7 @@ pub(crate) fn probes<'a>(runs: impl Iterator<Item = (&'a Scenario, u64)>) -> Vec
 
 impl Probe {
     fn new(scenario: &Scenario, seed: Seed) -> Probe {
-        let digest = if !scenario.has_dense_faults() || scenario.strategy != Strategy::Auto {
+        let digest = if scenario.generator.is_none() || scenario.strategy != Strategy::Auto {
             digest(scenario, seed)
         } else {
             let mut calm = scenario.drawn(seed).into_owned();

@@ -5,13 +5,8 @@
 //! case records those that fail, and a fix must pass them too.
 
 use std::ops::ControlFlow;
-use std::slice;
 use std::sync::atomic::AtomicBool;
 
-use shaketable_sim::base::id::NodeId;
-use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::result::{CrashSite, SiteKind, SiteVisit};
-use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::fix::Variation;
 
 use super::timing::postpone_heal;
@@ -21,19 +16,9 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::output::terminal::tell;
 use crate::runtime::executions::Purpose;
-use crate::runtime::fault_classes::class_of;
-use crate::runtime::provenance::targets;
 use crate::runtime::{Cancelled, Driver};
 use crate::scenario::Scenario;
-use crate::scenario::auto::{OPERATOR_COMMAND, PatternTrial, Profile, SiteFault, SiteTrial};
-
-/// Every later commit repeats these runs, so their outages are shorter than a hunt's longest.
-const LONGEST_OUTAGE: Span = Span::secs(65);
-
-const KILL_AT: &str = "kill at ";
-
-/// A run, and its name in the case.
-pub(super) type Pattern = (String, Scenario);
+use crate::scenario::generator::{OPERATOR_COMMAND, Pattern, PatternQuery};
 
 impl Variations<'_> {
     /// Returns the system of the case with the timeline and the workload of its origin.
@@ -60,7 +45,7 @@ impl Variations<'_> {
         hunted.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
         // A scenario that has been shortened must not weaken the patterns.
         if let Some(window) = self.recorded.pattern_window.filter(|window| *window > hunted.fault_window()) {
-            hunted = hunted.with_fault_window(window);
+            hunted = hunted.generator.map(|it| it.with_fault_window(&hunted, window)).unwrap_or(hunted);
             // That does not move a stated heal.
             let shortfall = window - hunted.fault_window();
             postpone_heal(&mut hunted, shortfall);
@@ -68,49 +53,14 @@ impl Variations<'_> {
         hunted
     }
 
-    /// Returns the patterns that the present build has for the case. Another class of fault could
-    /// show another defect with the same symptom, so only a kill is added to those of the case.
+    /// Returns the patterns that the present build has for the case.
     pub(super) fn patterns(self, runner: Runner<'_>) -> Result<Vec<Pattern>, Cancelled> {
-        let faults = || self.case.plan.faults.iter().filter(|fault| fault.kind.name != OPERATOR_COMMAND);
-        let classes: Classes = faults().map(|fault| class_of(fault.kind.name)).collect();
-        if !self.case.protocol.hosted || self.is_at_request() || self.exceeds_bound() || classes == Classes::NONE {
+        let Some(generator) = self.case.generator.filter(|_| !self.is_at_request() && !self.exceeds_bound()) else {
             return Ok(Vec::new());
-        }
-        let (hunted, seed) = (self.as_hunted(), self.seed(0));
-        let is_hit = |node: NodeId| {
-            let is_alike = |other: &NodeId| hunted.share_group(node.index(), other.index());
-            faults().any(|fault| targets(&fault.args).is_none_or(|nodes| nodes.iter().any(is_alike)))
         };
-        let name = |target: &str, pattern: &str| format!("{}: {pattern}", hunted.protocol.node_names.apply(target));
-
-        // A rare site, such as a compaction, needs a later visit to have data to lose.
-        let longer = hunted.with_fault_window(hunted.fault_window().times(2));
-        let affects_files = classes.suffices_for(Classes::RESTART) || classes.suffices_for(Classes::DISK);
-        let listing = longer.site_listing().filter(|_| affects_files && self.fault_at_site().is_none());
-        let calm = runner.outcome(Subject::own(listing.as_ref().unwrap_or(&hunted)), seed, Purpose::Variation)?;
-        let (events, duration) = (calm.coverage.events, calm.end.since(Instant::ZERO));
-
-        let mut patterns: Vec<Pattern> = Vec::new();
-        for mut trial in hunted.pattern_list(&Profile { events, duration, writers: None, latencies: Vec::new() }, &[]) {
-            trial.longest_outage = trial.longest_outage.min(LONGEST_OUTAGE);
-            let PatternTrial { pattern, target, .. } = &trial;
-            if classes.suffices_for(trial.classes) && target.parse().ok().is_none_or(is_hit) {
-                let run = hunted.pattern_run(slice::from_ref(&trial), seed);
-                patterns.extend(run.map(|run| (name(target, pattern), run.scenario)));
-            }
-        }
-        let heal = Instant::ZERO + longer.fault_window();
-        let visits = calm.diagnosis.site_visits.iter().rev().filter(|_| listing.is_some());
-        let mut sites = Vec::new();
-        for visit in visits.filter(|visit| visit.at < heal && changes_file(visit)) {
-            if !sites.contains(&&visit.site.name) && is_hit(visit.node) {
-                sites.push(&visit.site.name);
-                let trial =
-                    SiteTrial { at: visit.at, ..SiteTrial::at_start(visit.node.index(), SiteFault::Kill, false) };
-                patterns.extend(longer.site_trial(trial).map(|run| (format!("{KILL_AT}{}", visit.site.name), run)));
-            }
-        }
-        Ok(patterns)
+        let (case, seed, has_fault_at_site) = (self.case, self.seed(0), self.fault_at_site().is_some());
+        let execute = &|scenario: &Scenario| runner.outcome(Subject::own(scenario), seed, Purpose::Variation);
+        generator.patterns(PatternQuery { case, hunted: self.as_hunted(), seed, has_fault_at_site, execute })
     }
 
     /// Returns the present patterns that a fix must pass. If a recorded one is gone, its service or
@@ -118,9 +68,10 @@ impl Variations<'_> {
     pub(super) fn required_patterns(self, runner: Runner<'_>) -> Result<Vec<Pattern>, Cancelled> {
         let recorded = &self.recorded.patterns;
         let mut present = if recorded.is_empty() { Vec::new() } else { self.patterns(runner)? };
+        let Some(generator) = self.case.generator else { return Ok(present) };
         let gone = recorded.iter().filter(|name| present.iter().all(|(other, _)| other != *name));
-        let families = Vec::from_iter(gone.map(|name| family(name)));
-        present.retain(|(name, _)| recorded.contains(name) || families.contains(&family(name)));
+        let families = Vec::from_iter(gone.map(|name| generator.family(name)));
+        present.retain(|(name, _)| recorded.contains(name) || families.contains(&generator.family(name)));
         Ok(present)
     }
 
@@ -145,15 +96,4 @@ impl Variations<'_> {
         }
         failing
     }
-}
-
-/// Returns the name of a pattern without its target or its crash site.
-fn family(name: &str) -> &str {
-    if name.starts_with(KILL_AT) { KILL_AT } else { name.rsplit(": ").next().unwrap_or(name) }
-}
-
-/// A kill at a send or a sync leaves the files of an earlier site.
-fn changes_file(SiteVisit { site, .. }: &SiteVisit) -> bool {
-    let is_sync = [CrashSite::SYNC, CrashSite::SYNC_START].iter().any(|name| site.subject_of(name).is_some());
-    site.kind > SiteKind::Response && !is_sync
 }

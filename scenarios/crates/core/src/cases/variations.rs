@@ -329,7 +329,9 @@ impl<'a> Variations<'a> {
         let recorded = varied.plan.faults.remove(0);
         let sites = self.look_up(variation, seed, runner)?.writes;
         // Without a site, the run lacks its fault, and so confirms nothing.
-        let fault = sites.get(round as usize % sites.len().max(1)).and_then(|site| varied.lost_response(site));
+        let fault = sites
+            .get(round as usize % sites.len().max(1))
+            .and_then(|site| varied.generator?.lost_response(&varied, site));
         varied.plan.faults.extend(fault.map(|fault| PlannedFault { kind: recorded.kind, ..fault }));
         Ok((varied, seed))
     }

@@ -13,7 +13,7 @@ use shaketable_sim::result::Run;
 const START_COST: u64 = 2_000;
 
 /// Estimates the cost of an execution, in events. Unlike its CPU time, that is deterministic.
-pub(crate) fn cost(events: u64, restarts: u64) -> u64 {
+pub fn cost(events: u64, restarts: u64) -> u64 {
     events + (restarts + 1) * START_COST
 }
 

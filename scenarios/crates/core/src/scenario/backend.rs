@@ -3,14 +3,15 @@
 use std::path::Path;
 
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::param::{Args, ParamError, Raw};
+use shaketable_sim::param::{Args, Param, ParamError, Raw};
 use shaketable_sim::protocol::ProtocolType;
 
+use super::generator::Generator;
 use super::load::Included;
 use super::tables::Tables;
+use super::texts::TextFile;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::runtime::Runtime;
-use crate::runtime::keys::WorkloadEntry;
 
 /// Loads the scenarios whose nodes are not Rust code. Their [`Runtime`] then executes them.
 pub trait Backend: Sync {
@@ -50,6 +51,9 @@ pub trait Backend: Sync {
     /// Returns the text that lists the functions that no run has entered.
     fn unreached_functions(&self) -> String;
 
+    /// Returns the JSON Schema of its scenarios.
+    fn schema(&self, tables: &Tables) -> serde_json::Value;
+
     /// Returns what `list` and `explain` show of the back end.
     fn reference(&self) -> Reference;
 }
@@ -62,12 +66,60 @@ pub struct Prepared {
     /// The workload's name in the descriptor.
     pub workload: String,
     pub runtime: &'static dyn Runtime,
+    pub generator: &'static dyn Generator,
 }
 
-/// The workloads and properties that only a back end has.
+/// The names that only a back end has, with their descriptions.
 #[derive(Default)]
 pub struct Reference {
+    /// The name of its protocol, and of that protocol's table.
+    pub protocol: &'static str,
+    pub doc: &'static str,
+    /// What its nodes are called, in the plural.
+    pub nodes: &'static str,
+    /// The page of the generated reference that has its keys, and the start of their dotted names.
+    pub page: &'static str,
+    pub key_prefix: &'static str,
+    /// The keys that most scenarios need.
+    pub common_keys: Vec<&'static Param>,
+    pub tables: Vec<KeyTable>,
+    pub invariants: Vec<Property>,
+    /// The checks whose properties its scenarios name, each with its description.
+    pub checks: &'static [(&'static str, &'static str)],
+    /// The first set is that of its usual nodes.
+    pub workloads: Vec<WorkloadSet>,
+    pub texts: &'static [TextFile],
+}
+
+impl Reference {
+    /// Returns the workloads of its usual nodes.
+    pub fn own_workloads(&self) -> &[WorkloadEntry] {
+        self.workloads.first().map_or(&[], |set| &set.workloads)
+    }
+}
+
+/// A table of a scenario.
+pub struct KeyTable {
+    pub title: &'static str,
+    /// Its dotted name, in which capitals stand for any name.
+    pub path: &'static str,
+    pub params: &'static [Param],
+}
+
+/// The workloads of one kind of node.
+pub struct WorkloadSet {
+    /// What those nodes are called, in the plural.
+    pub nodes: &'static str,
     pub workloads: Vec<WorkloadEntry>,
-    pub maelstrom_workloads: Vec<WorkloadEntry>,
-    pub maelstrom_properties: Vec<Property>,
+    /// The properties of all of them, if several share one.
+    pub shared_properties: Vec<Property>,
+}
+
+/// A workload that only a back end has.
+#[derive(Clone, Copy)]
+pub struct WorkloadEntry {
+    pub name: &'static str,
+    pub doc: &'static str,
+    pub params: &'static [Param],
+    pub properties: &'static [Property],
 }

@@ -31,7 +31,7 @@ impl Scenario {
 
     /// Unlike the bounds, the availability is still checked in the runs of a hunt that have no
     /// generated fault.
-    pub(super) fn waive_availability(&mut self) {
+    pub fn waive_availability(&mut self) {
         if self.requires_availability() {
             self.plan.disable_properties(&[availability_signature()]);
         }

@@ -6,12 +6,14 @@ pub mod bounds;
 pub mod case_record;
 pub mod checks;
 pub mod files;
+pub mod generator;
 pub mod load;
 pub mod origin;
 mod recorded_keys;
 pub mod render;
 pub mod schema;
 pub mod strategy;
+mod suite;
 pub mod tables;
 pub mod texts;
 
@@ -55,6 +57,8 @@ pub struct Scenario {
     pub protocol: &'static ProtocolType,
     /// Executes the protocol's nodes.
     pub runtime: &'static dyn Runtime,
+    /// `None` unless a back end has loaded it.
+    pub generator: Option<&'static dyn generator::Generator>,
     /// The planted bug, if any.
     pub bug: Option<&'static Bug>,
     /// The protocol's own parameters.
@@ -107,7 +111,7 @@ impl Scenario {
     }
 
     /// Returns the protocol's fault model: the faults that it tolerates.
-    pub(crate) fn fault_model(&self) -> FaultModel {
+    pub fn fault_model(&self) -> FaultModel {
         self.protocol.tolerated_faults(&self.config, &self.plan)
     }
 

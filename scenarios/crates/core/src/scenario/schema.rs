@@ -5,8 +5,6 @@
 //! not exist.
 
 use serde_json::{Map, Value as Json, json};
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
-use shaketable_sim::faults::protocols::is_protocol_fault;
 use shaketable_sim::faults::{FaultType, SCHEDULE};
 use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{DefaultValue, Param, Shape, target};
@@ -14,8 +12,6 @@ use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::plan::sequence::SEQUENCE;
 use shaketable_sim::protocol::ProtocolType;
 
-use crate::runtime::keys::operations::{self, OPERATIONS};
-use crate::runtime::keys::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
 use crate::scenario::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
 
 /// Returns the schema of scenario files that use the names in `tables`.
@@ -54,70 +50,6 @@ pub fn schema(tables: &Tables) -> Json {
     })
 }
 
-/// Returns the schema of scenarios that run programs. Each names its own groups, ports and
-/// milestones, so any name is allowed for those.
-pub fn program_schema(tables: &Tables) -> Json {
-    let mut schema = schema(&Tables { protocols: &[], ..*tables });
-    let properties = &mut schema["properties"];
-    properties["protocol"]["enum"] = json!([PROGRAM]);
-    properties["clients"] = table(&[CLIENTS, PROGRAM_CLIENTS]);
-    properties["clients"]["additionalProperties"] = json!(true);
-    properties["expect"]["properties"]["reach"]["additionalProperties"] = shape(&Shape::Count(1, u64::MAX));
-    for kind in HOSTED_FAULTS.iter().chain(tables.faults).filter(|kind| !is_protocol_fault(kind)) {
-        properties["fault"]["items"]["properties"][kind.name] = fault(kind, &[ANY_GROUP]);
-    }
-    let mut program = program_table(keys::PARAMS);
-    program["properties"][OPERATIONS] = described(operations_table(), "templates of the clients' operations");
-    program["additionalProperties"] = table(&[keys::LIST]);
-    properties[PROGRAM] = described(program, keys::DOC);
-    schema
-}
-
-/// Returns the schema of `[program.operations]`. An operation is a step, or a list or numbered
-/// table of steps.
-fn operations_table() -> Json {
-    let with_conditions = |params| {
-        let mut schema = program_table(params);
-        for param in params.iter().filter(|param| operations::CONDITIONS.contains(&param.name)) {
-            let forms = [shape(&Shape::Text), shape(&operations::STATUS), table(&[operations::CONDITION])];
-            schema["properties"][param.name] = described(json!({ "anyOf": forms }), param.doc);
-        }
-        schema
-    };
-    let step = with_conditions(operations::STEP);
-    let numbered = json!({ "type": "object", "required": ["1"] });
-    let mut schema = with_conditions(operations::SETTINGS);
-    schema["additionalProperties"] = json!({ "anyOf": [step, { "type": "array", "items": step }, numbered] });
-    schema
-}
-
-/// Returns the schema of a table in `[program]`, with the values of its open tables.
-fn program_table(params: &[Param]) -> Json {
-    let mut schema = table(&[params]);
-    let text = shape(&Shape::Text);
-    for param in params {
-        let property = &mut schema["properties"][param.name];
-        if is_open_table(param) {
-            property["additionalProperties"] = match param.name {
-                "ports" => shape(&Shape::Count(1, u16::MAX.into())),
-                "groups" => program_table(keys::GROUP),
-                keys::MOUNTED_FILES => table(&[keys::MOUNTED_FILE]),
-                "depends-on" => shape(&keys::CONDITION),
-                _ => text.clone(),
-            };
-        } else if let Shape::Table(keys) = param.shape {
-            property["properties"] = program_table(keys)["properties"].take();
-        }
-        for key in keys::LOG_PROPERTIES.into_iter().filter(|_| param.name == "log") {
-            property["properties"][key] = json!({ "type": ["string", "object"], "additionalProperties": text });
-        }
-    }
-    schema
-}
-
-/// The pattern of a group, or of some nodes of one.
-const ANY_GROUP: &str = r"[A-Za-z][A-Za-z0-9_-]*|[a-z]+([A-Za-z0-9_-]+)";
-
 const SEEDS: &str = r"^\s*[0-9_]+\s*\.\.\s*[0-9_]+\s*$";
 const SPAN: &str = r"[0-9][0-9_]*(\.[0-9_]+)?\s*(ns|us|µs|ms|s|min|h|d)";
 const SIZE: &str = r"^[0-9][0-9_]*(\.[0-9_]+)?\s*(k|[KMGT]i?)?(B|bit)";
@@ -148,7 +80,7 @@ fn faults(tables: &Tables) -> Json {
 }
 
 /// Returns the schema of a kind of fault. Protocols may add names for targets.
-fn fault(kind: &FaultType, own: &[&str]) -> Json {
+pub fn fault(kind: &FaultType, own: &[&str]) -> Json {
     let mut schema = described(table(&[kind.params, SCHEDULE]), kind.doc);
     for param in kind.params.iter().filter(|param| matches!(param.shape, Shape::Target | Shape::Nodes)) {
         if !own.is_empty() {
@@ -212,7 +144,7 @@ fn expect(tables: &Tables) -> Json {
     schema
 }
 
-fn table(params: &[&[Param]]) -> Json {
+pub fn table(params: &[&[Param]]) -> Json {
     let all = params.iter().flat_map(|table| table.iter());
     let properties: Map<String, Json> = all.map(|param| (param.name.to_owned(), property(param))).collect();
     json!({
@@ -236,12 +168,12 @@ fn property(param: &Param) -> Json {
     described(shape(&param.shape), &description)
 }
 
-fn described(mut schema: Json, description: &str) -> Json {
+pub fn described(mut schema: Json, description: &str) -> Json {
     schema["description"] = json!(description);
     schema
 }
 
-fn shape(shape: &Shape) -> Json {
+pub fn shape(shape: &Shape) -> Json {
     let one_or_range = |one: Json| {
         let range = json!({ "type": "array", "items": one, "minItems": 2, "maxItems": 2 });
         json!({ "anyOf": [one, range] })

@@ -10,6 +10,7 @@ use shaketable_sim::plan::swarm::{FaultModel, Swarm, aimed, priorities};
 
 use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
+use crate::scenario::generator::Generator;
 use crate::scenario::{Scenario, Strategy};
 
 /// Attempts to draw parameters, or faults, that are valid together. If all fail, the scenario keeps
@@ -18,7 +19,7 @@ const DRAWS: u32 = 8;
 
 /// Number of failed elections in a row to allow for, before a cluster without a leader counts as a
 /// violation.
-pub(super) const ELECTIONS: u64 = 10;
+pub const ELECTIONS: u64 = 10;
 
 /// The number of seeds that are drawn to see whether they change a parameter.
 const PROBES: u64 = 64;
@@ -77,9 +78,11 @@ impl Scenario {
     /// Returns the scenario of one seed: everything that a seed draws before its run is drawn, and
     /// part of the plan.
     pub fn drawn(&self, seed: Seed) -> Cow<'_, Scenario> {
-        if self.strategy != Strategy::File && self.has_generated_episodes(self.strategy.for_seed(seed)) {
+        if self.strategy != Strategy::File
+            && let Some(generator) = self.generator_for(self.strategy.for_seed(seed))
+        {
             // The measurement must not depend on the seed that happens to be first.
-            self.failover_time();
+            generator.measure(self);
         }
         if self.strategy != Strategy::File && (self.plan.has_bounds() || self.plan.has_sequence()) {
             let mut unbounded = self.clone().without_sequence();
@@ -95,8 +98,8 @@ impl Scenario {
             return Cow::Owned(Scenario { config, ..self.clone() }.drawn(seed).into_owned());
         }
         let strategy = if self.runs_as_written(seed) { Strategy::File } else { self.strategy.for_seed(seed) };
-        if self.has_generated_episodes(strategy) {
-            return Cow::Owned(self.with_dense_faults(seed));
+        if let Some(generator) = self.generator_for(strategy) {
+            return Cow::Owned(generator.generate(self, seed));
         }
         let swarm = match (strategy, &self.swarm) {
             (Strategy::Auto, _) => return Cow::Owned(self.generate(seed)),
@@ -144,16 +147,14 @@ impl Scenario {
         Cow::Owned(drawn)
     }
 
-    /// Returns whether a seed with this strategy uses the generator for programs. A swarm aims at
-    /// leaders and quorums, which services do not have.
-    pub(super) fn has_generated_episodes(&self, strategy: Strategy) -> bool {
-        let is_swarm = matches!((strategy, self.strategy), (Strategy::Swarm, _) | (Strategy::Aimed, Strategy::Swarm));
-        self.has_dense_faults() && (strategy == Strategy::Auto || (is_swarm && self.has_services()))
+    /// Returns the back end's generator, if a seed with this strategy uses it.
+    pub(crate) fn generator_for(&self, strategy: Strategy) -> Option<&'static dyn Generator> {
+        self.generator.filter(|generator| generator.handles(self, strategy))
     }
 
     /// Returns the scenario with the default recovery bound, if its own is too short for generated
     /// faults: a few elections, or a single TCP retransmission, can exceed it.
-    pub(super) fn with_time_to_recover(&self) -> Option<Scenario> {
+    pub fn with_time_to_recover(&self) -> Option<Scenario> {
         let own = if self.protocol.hosted { self.plan.extend_to() } else { self.plan.recovery_bound(false) };
         let own = own.filter(|_| self.strategy != Strategy::File)?;
         let needed = self.fault_model().patience.times(ELECTIONS);

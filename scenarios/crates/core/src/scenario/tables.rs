@@ -98,7 +98,7 @@ impl Tables {
     }
 
     /// Says how to get the back end that this build lacks.
-    pub(crate) fn backend_help(&self) -> String {
+    pub fn backend_help(&self) -> String {
         match self.full_build {
             Some(command) => format!("use the full build, which starts with `{command}`"),
             None => "enable the feature `programs` of the crate `shaketable`".to_owned(),

@@ -1,6 +1,6 @@
 //! Writes the trace of a run: one JSON object per line, a header first and a footer last.
 //!
-//! The lines between are those of the simulator. `scenario/describe/texts/trace.txt` describes
+//! The lines between are those of the simulator. `scenario/texts/trace.txt` describes
 //! every field.
 
 use std::io::{self, Write};

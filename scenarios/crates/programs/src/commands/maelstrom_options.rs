@@ -5,10 +5,11 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ValueEnum};
-use shaketable_commands::cli::number::{number, number_in};
-use shaketable_core::runtime::keys::TOPOLOGIES;
+use shaketable_commands::options::number::{number, number_in};
 use shaketable_sim::base::time::Ppm;
 use shaketable_sim::plan::guarantee::ISOLATION_LEVELS;
+
+use crate::keys::TOPOLOGIES;
 
 /// Decimal arguments are stored as multiples of the reciprocal of this.
 pub(crate) const MILLION: u64 = 1_000_000;

@@ -14,11 +14,13 @@ use shaketable_commands::Extension;
 use shaketable_commands::commands::dispatch::selection::{Selector, select};
 use shaketable_commands::commands::dispatch::{Command, Session, exit_of, outputs, refuse_arguments};
 use shaketable_commands::commands::{check, overwrite};
+use shaketable_commands::search::hunt::Guides;
 use shaketable_core::guard::Restarts;
 use shaketable_core::scenario::files;
 use shaketable_text::Exit;
 
 use crate::backend::Programs;
+use crate::hunt::ProgramGuides;
 use crate::machine::payloads;
 use crate::machine::snapshots::Snapshots;
 use maelstrom_options::MaelstromTest;
@@ -87,7 +89,12 @@ impl Extension for Programs {
         }
     }
 
+    fn guides(&self) -> &'static dyn Guides {
+        &ProgramGuides
+    }
+
     fn dispatch(&self, session: &Session<'_>, matches: &ArgMatches, command: Option<Command>) -> Exit {
+        crate::decoders::register();
         let options: Options = parsed(matches);
         let command = command.ok_or_else(|| parsed(matches));
         if options.omits_payloads(matches!(&command, Err(OwnCommand::Inspect(args)) if args.writes_payloads())) {

@@ -1,6 +1,6 @@
 use clap::{Arg, Command, FromArgMatches};
-use shaketable_commands::cli::Look;
 use shaketable_commands::commands::dispatch::CommandLine;
+use shaketable_commands::options::Look;
 
 use super::Options;
 use crate::Programs;

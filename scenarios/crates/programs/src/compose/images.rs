@@ -11,14 +11,13 @@ use shaketable_core::input::project::is_inert;
 use shaketable_core::input::selection::{ComposeOptions, Selection};
 use shaketable_core::output::own_files::is_own;
 use shaketable_core::output::terminal::tell_once;
-use shaketable_core::runtime::keys::PROGRAM;
-use shaketable_core::scenario::load::is_compose;
-use shaketable_core::scenario::load::{Diagnostics, overrides, raw};
+use shaketable_core::scenario::load::{Diagnostics, is_compose, overrides, raw};
 use shaketable_core::scenario::tables::Tables;
 use shaketable_sim::param::{ParamError, Raw};
 use shaketable_text::counted;
 
 use super::{Expansion, as_path};
+use crate::keys::PROGRAM;
 use crate::load::base_directory;
 use crate::load::container::{DEFAULT_IMAGES, engines};
 use crate::spec::text::printable;

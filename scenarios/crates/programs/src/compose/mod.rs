@@ -18,10 +18,10 @@ use shaketable_containers::compose::{self, Project, Request, Spanned};
 use shaketable_containers::image::{Build, Pull};
 use shaketable_core::input::project;
 use shaketable_core::input::selection::{ComposeOptions, Selection};
-use shaketable_core::runtime::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
 use shaketable_core::scenario::load::{Included, set_default};
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
+use crate::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
 use crate::spec::text::printable;
 use groups::{table, take, text};
 use host::Files;

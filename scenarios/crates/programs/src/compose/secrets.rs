@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use shaketable_containers::compose::{self, Host, SECRET_PREFIX, SECRETS_DIRECTORY, Secrets};
-use shaketable_core::runtime::keys::{MOUNTED_FILES, PROGRAM};
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
 
 use super::host::Files;
+use crate::keys::{MOUNTED_FILES, PROGRAM};
 use crate::load::base_directory;
 use crate::spec::redaction::Redaction;
 use crate::spec::template::{escape, unescape};

@@ -1,11 +1,11 @@
 //! Lets the tests take the place of a service that only runs tests, as `docker compose run` does.
 
-use shaketable_core::runtime::keys::REPLACE_SERVICE;
 use shaketable_core::scenario::load::set_default;
 use shaketable_sim::param::{Raw, RawKind};
 
 use super::groups::take;
 use super::secrets::child;
+use crate::keys::REPLACE_SERVICE;
 
 /// Returns whether any text within a value satisfies a condition.
 fn has_text(value: &Raw, is_wanted: &dyn Fn(&str) -> bool) -> bool {

@@ -1,19 +1,17 @@
 //! Says which services the default checks cover, and which nothing checks.
 
-use shaketable_core::runtime::keys::READY_AFTER_HEAL;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::PropertyId;
 use shaketable_sim::check::leaders::ELECTION_SAFETY;
 use shaketable_sim::check::rules::Rule;
 use shaketable_sim::facts::Enforcement;
-use shaketable_sim::protocol::AnyService;
-use shaketable_sim::protocol::Setting;
-use shaketable_sim::result::Coverage;
-use shaketable_sim::result::Run;
+use shaketable_sim::protocol::{AnyService, Setting};
 use shaketable_sim::result::reason::{Reason, ReasonKind};
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::result::table::Finding;
+use shaketable_sim::result::{Coverage, Run};
 
+use crate::keys::READY_AFTER_HEAL;
 use crate::machine::traffic::DATA;
 use crate::spec::consensus::STATE;
 use crate::spec::program::{Program, READY};

@@ -4,9 +4,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use shaketable_text::recording::Reader;
-use shaketable_text::traffic::{Selection, requests_json, write_payload};
+use shaketable_text::traffic::{Selection, requests_json};
 use shaketable_text::{Style, causal_slice};
 
+use crate::decoders::write_payload;
 use crate::testing::fuzz::{Fuzz, files};
 
 /// It separates the packets. The first byte of each says what happens to it.
@@ -23,7 +24,7 @@ fn conversation(packets: &[(u8, &[u8])]) -> Vec<u8> {
 }
 
 fn seeds() -> Vec<Vec<u8>> {
-    let recorded = files("../../../reports/text/src/traffic/tests/recorded", ".txt").into_iter().map(|file| {
+    let recorded = files("src/decoders/tests/recorded", ".txt").into_iter().map(|file| {
         let packet =
             |line: &[u8]| [vec![u8::from(line[0] == b'<')], STANDARD.decode(line[2..].trim_ascii()).unwrap()].concat();
         file.split_inclusive(|byte| *byte == b'\n').map(packet).collect::<Vec<_>>().join(&SEPARATOR)
@@ -95,6 +96,7 @@ fn conversations_sampled() {
         "\u{202e}",
     ];
     Fuzz { name: "traffic", seeds: seeds(), words, inputs: 1_500 }.run(|input| {
+        crate::decoders::register();
         let mut reader = Reader::new();
         reader.line(&json!({ "trace": 1, "protocol": "program" })).expect("a header");
         for (id, mut event) in (1_u64..).zip(events(input)) {

@@ -1,10 +1,10 @@
 //! Reads `consensus` and `[program.membership]`.
 
-use shaketable_core::runtime::keys::consensus::{CONSENSUS, MEMBERSHIP};
 use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Raw, Value};
 
 use super::{Reader, setting};
+use crate::keys::consensus::{CONSENSUS, MEMBERSHIP};
 use crate::spec::consensus::{APPLIED, MEMBER, has_capture};
 use crate::spec::program::{MembershipCommands, READY};
 

@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use shaketable_containers::image::{self, Accounts, Cache, Engine, Image};
 use shaketable_core::output::terminal::tell;
-use shaketable_core::runtime::keys::CONTAINER;
 use shaketable_guest::container as guest;
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::{Reader, setting, text};
+use crate::keys::CONTAINER;
 use crate::spec::container::Container;
 use crate::spec::text::printable;
 

@@ -1,12 +1,12 @@
 //! Declares the keys that a scenario has chosen in `[program]`, so that they are read like others.
 
-use shaketable_core::runtime::keys::operations::OPERATIONS;
-use shaketable_core::runtime::keys::{
-    CONDITION, GROUP, LIST, LOG_PROPERTIES, MOUNTED_FILE, MOUNTED_FILES, PARAMS, is_list, is_open_table, optional,
-};
 use shaketable_sim::param::{Param, Raw, RawKind, Shape};
 
 use super::operations::declare::declare as declare_operations;
+use crate::keys::operations::OPERATIONS;
+use crate::keys::{
+    CONDITION, GROUP, LIST, LOG_PROPERTIES, MOUNTED_FILE, MOUNTED_FILES, PARAMS, is_list, is_open_table, optional,
+};
 use crate::spec::program::intern;
 
 /// Returns the declaration of this `[program]` table, with the keys that the scenario has chosen.

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use shaketable_core::runtime::keys::WAIT_FOR_WORKLOAD;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, parse_table, suggest};
@@ -12,6 +11,7 @@ use super::test_commands::configures_clients;
 use super::test_commands::templates::kind_of;
 use super::workload::PROTECT_COMMANDS;
 use super::{Draft, Reader, setting, text};
+use crate::keys::WAIT_FOR_WORKLOAD;
 use crate::spec::discovery::{Discovery, POLLING_INTERVAL, RETRANSMISSIONS, Scope};
 use crate::spec::paths::is_executable;
 use crate::spec::probe_target::Target;

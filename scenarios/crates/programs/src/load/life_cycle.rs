@@ -2,12 +2,12 @@
 
 use std::path::{Component, Path};
 
-use shaketable_core::runtime::keys::{SYNC_STARTUP, is_list};
 use shaketable_guest::PRIVATE;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Raw, RawKind, Value};
 
 use super::{Reader, entries, is_built_in_milestone, setting, text};
+use crate::keys::{SYNC_STARTUP, is_list};
 use crate::spec::program::{READY, Software};
 use crate::spec::service::Service;
 use crate::spec::template::CommandLine;

@@ -19,8 +19,7 @@ mod workload;
 use std::path::{Component, Path, PathBuf};
 
 use regex_lite::Regex;
-use shaketable_core::runtime::keys::search::CLOCK_READINGS;
-use shaketable_core::runtime::keys::{EXPENDABLE, LIMITS, MAELSTROM, is_list};
+use shaketable_core::runtime::keys::CLOCK_READINGS;
 use shaketable_guest::Limits;
 use shaketable_sim::facts::CrashPoint;
 use shaketable_sim::node::groups::Duty;
@@ -28,6 +27,7 @@ use shaketable_sim::param::target::Target;
 use shaketable_sim::param::{Args, ParamError, Raw, RawKind, Value, parse_table, suggest};
 use shaketable_sim::result::Coverage;
 
+use crate::keys::{EXPENDABLE, LIMITS, MAELSTROM, is_list};
 use crate::spec::addresses::mentions_address;
 use crate::spec::maelstrom::Options;
 use crate::spec::paths::Paths;

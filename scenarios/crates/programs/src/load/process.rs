@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use shaketable_core::runtime::keys::START_DATE;
 use shaketable_guest::container::{ProcessOptions, RESOURCES};
 use shaketable_guest::signal_number;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, Value, suggest};
 
 use super::{Reader, text};
+use crate::keys::START_DATE;
 use crate::spec::service::Process;
 use crate::spec::start_date::StartDate;
 use crate::spec::text::printable;

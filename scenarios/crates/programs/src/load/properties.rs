@@ -1,12 +1,12 @@
 //! Reads `never` and `sometimes` in `[program.log]`, and the assertion catalog.
 
 use regex_lite::Regex;
-use shaketable_core::runtime::keys::search::{RESEED, parse_reseed};
 use shaketable_sim::check::CheckKind;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
 use shaketable_sim::result::properties::{PropertyKind, split_property};
 
 use super::{Reader, entries, text};
+use crate::keys::search::{RESEED, parse_reseed};
 use crate::spec::program::Software;
 use crate::spec::properties::{Catalog, LOG, LogProperty};
 

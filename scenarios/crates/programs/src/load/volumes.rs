@@ -5,13 +5,13 @@ use std::path::{Component, Path, PathBuf};
 use std::{env, io, slice};
 
 use shaketable_containers::image::resolve;
-use shaketable_core::runtime::keys::MOUNTED_FILES;
 use shaketable_guest::SCENARIO;
 use shaketable_guest::container::{Attributes, Content, Mount, Source, Volume};
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
 
 use super::container::Tables;
 use super::{Reader, setting, text};
+use crate::keys::MOUNTED_FILES;
 use crate::spec::container::Container;
 use crate::spec::template::unescape;
 

@@ -12,7 +12,8 @@ use shaketable_sim::node::Message;
 use shaketable_sim::node::hosted::ProgramEvent;
 use shaketable_sim::result::Symptom;
 use shaketable_sim::result::properties::PropertyEvent;
-use shaketable_text::traffic::dotted;
+
+use crate::decoders::dotted;
 
 /// A message between two machines.
 #[derive(Clone, Debug, Hash)]

@@ -3,13 +3,13 @@
 
 use std::collections::VecDeque;
 
-use shaketable_core::runtime::keys::READY_AFTER_HEAL;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::node::hosted::{RunEnd, Unfinished};
 use shaketable_sim::result::Symptom;
 
 use super::config::Config;
+use crate::keys::READY_AFTER_HEAL;
 
 /// The number of failures without a fault that make a restart loop.
 const LOOP_FAILURES: usize = 3;

@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 use shaketable_guest::Packet;
-use shaketable_text::traffic::{dotted, omit_payload, write_payload};
 
+use crate::decoders::{dotted, omit_payload, write_payload};
 use crate::spec::redaction::Redaction;
 
 /// The packets since the last line of the trace.

@@ -3,7 +3,6 @@
 //! `guest::dependencies` waits until a polling client receives anything. This check compares the
 //! responses with those of the run without faults, for each kind of request.
 
-use shaketable_core::runtime::keys::READY_AFTER_HEAL;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::node::hosted::{RunEnd, Unfinished};
@@ -13,6 +12,7 @@ use shaketable_sim::result::remark::{Remark, RemarkClass};
 use super::config::Config;
 use super::peers::{Peers, Phase};
 use super::traffic::{DATA, Responses, Results};
+use crate::keys::READY_AFTER_HEAL;
 use crate::spec::discovery::{POLLING_INTERVAL, RETRANSMISSIONS};
 use crate::spec::text::printable;
 

@@ -1,7 +1,6 @@
 //! Describes an execution by its content, so that a scenario and its reloaded case share results.
 
 use shaketable_core::runtime::Driver;
-use shaketable_core::runtime::keys::search::REVIEW;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Value};
@@ -9,6 +8,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::result::properties::split_property;
 
+use crate::keys::search::REVIEW;
 use crate::machine::directions::Probe;
 use crate::machine::inputs::images;
 use crate::spec::program::Program;

@@ -5,10 +5,10 @@ use std::{panic, thread};
 
 use shaketable_core::guard;
 use shaketable_core::runtime::executions::Purpose;
-use shaketable_core::runtime::keys::operations::{set_value_size, value_size};
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 
+use crate::keys::operations::{set_value_size, value_size};
 use crate::spec::operations::workloads::Returns;
 use crate::spec::program::Program;
 use crate::startup::rehearsal::{Problem, rehearse};

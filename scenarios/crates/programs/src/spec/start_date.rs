@@ -5,8 +5,9 @@
 
 use std::fmt;
 
-use shaketable_core::runtime::keys::START_DATE;
 use shaketable_sim::param::{Args, Value};
+
+use crate::keys::START_DATE;
 
 /// 2025-01-01, in seconds since 1970.
 const FIRST: u64 = 1_735_689_600;

@@ -1,6 +1,5 @@
 //! Tests of the packing of crash sites.
 
-use shaketable_core::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 use shaketable_core::scenario::files::read;
 use shaketable_core::scenario::tables::Tables;
 use shaketable_sim::base::time::Span;
@@ -8,6 +7,8 @@ use shaketable_sim::facts::Role;
 use shaketable_sim::faults::{PlannedFault, Start};
 
 use super::tables;
+use crate::generator::packs::{pack, packed_run};
+use crate::generator::{SiteAim, SiteFault, SiteTrial};
 use crate::testing::fakes::Folder;
 
 fn frequent(site: &str) -> SiteAim {
@@ -21,7 +22,7 @@ fn packed(name: &str, fault: SiteFault, aims: &[SiteAim]) -> Vec<PlannedFault> {
     let scenario = read(&path, &Tables { needs_discovery: false, ..tables() }, false).expect("a valid scenario");
     let trial = |aim: &SiteAim| SiteTrial::at_start(0, fault, aim.follows.is_some());
     let candidates: Vec<_> = aims.iter().map(|aim| (trial(aim), aim)).collect();
-    let mut faults = scenario.packed_run(&scenario.pack(&candidates)).expect("a run").plan.faults;
+    let mut faults = packed_run(&scenario, &pack(&scenario, &candidates)).expect("a run").plan.faults;
     faults.retain(|fault| matches!(fault.start, Start::When(..)));
     faults
 }

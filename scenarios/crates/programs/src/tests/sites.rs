@@ -1,20 +1,19 @@
 //! Tests of the plan of a pass, on made-up listings.
 
-use shaketable_commands::search::hunt::origin::SiteRun;
-use shaketable_commands::search::hunt::sites::trial::Trial;
-use shaketable_commands::search::hunt::sites::{Preference, SitePass};
 use shaketable_core::scenario::Scenario;
-use shaketable_core::scenario::auto::SiteFault;
 use shaketable_core::scenario::files::read;
 use shaketable_core::scenario::tables::Tables;
 use shaketable_core::sweep::shard::Shard;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::result::SiteVisit;
-use shaketable_sim::result::{CrashSite, SiteKind};
+use shaketable_sim::result::{CrashSite, SiteKind, SiteVisit};
 use shaketable_verdicts::trials::State;
 
 use super::tables;
+use crate::generator::SiteFault;
+use crate::hunt::origin::SiteRun;
+use crate::hunt::sites::trial::Trial;
+use crate::hunt::sites::{Preference, SitePass};
 use crate::testing::fakes::Folder;
 
 fn cluster(name: &str, keys: &str) -> Scenario {

@@ -3,9 +3,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use shaketable_core::runtime::keys;
-use shaketable_core::runtime::keys::operations::OPERATIONS;
-use shaketable_core::runtime::keys::search::BETWEEN_READINGS;
+use shaketable_core::runtime::keys::BETWEEN_READINGS;
 use shaketable_sim::base::id::{NodeId, OpId};
 use shaketable_sim::base::rng::Stream;
 use shaketable_sim::base::time::Span;
@@ -28,6 +26,9 @@ use shaketable_sim::spec::history::History;
 use super::network;
 use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL, VALID_RESULTS};
 use super::operations::{self, ReadEveryKey};
+use super::readiness::{has_pattern, has_readiness, patterns};
+use crate::keys;
+use crate::keys::operations::OPERATIONS;
 use crate::machine::config::Config;
 use crate::spec::addresses::why_fixed;
 use crate::spec::consensus::APPLIED;
@@ -187,21 +188,6 @@ fn unsupported(plan: &Plan, program: &Program) -> Vec<(&'static str, ParamError)
         errors.push(("count", ParamError::new(0..0, format!("programs have at most {MAX_CLIENTS} clients"))));
     }
     errors
-}
-
-/// Returns whether anything shows that the programs are ready.
-pub(super) fn has_readiness(program: &Program) -> bool {
-    let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
-    has_probes || has_pattern(program, READY.name) || program.services().any(|service| service.has_readiness())
-}
-
-fn has_pattern(program: &Program, wanted: &str) -> bool {
-    patterns(program).any(|(name, _)| name == wanted)
-}
-
-fn patterns(program: &Program) -> impl Iterator<Item = (&'static str, &str)> {
-    let groups = program.groups.iter().filter(|group| group.nodes > 0);
-    groups.flat_map(|group| &group.software.patterns).map(|(name, pattern)| (*name, pattern.as_str()))
 }
 
 fn messages(program: &Program) -> &'static [&'static str] {

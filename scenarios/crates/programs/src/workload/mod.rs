@@ -15,10 +15,11 @@ pub(super) mod model_workloads;
 mod network;
 mod node;
 mod operations;
+mod readiness;
 pub(super) mod revisions;
 pub(super) mod test_commands;
 
 /// Returns the workloads that only programs have.
-pub(crate) fn workloads() -> Vec<shaketable_core::runtime::keys::WorkloadEntry> {
+pub(crate) fn workloads() -> Vec<shaketable_core::scenario::backend::WorkloadEntry> {
     model_workloads::catalog().chain([revisions::ENTRY]).collect()
 }

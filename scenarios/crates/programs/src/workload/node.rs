@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use serde_json::Value;
-use shaketable_core::runtime::keys;
-use shaketable_core::runtime::keys::search::Reseed;
 use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::check::Abort;
@@ -19,7 +17,9 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::history::History;
 
 use super::agent::{Agent, Request};
-use super::descriptor::has_readiness;
+use super::readiness::has_readiness;
+use crate::keys;
+use crate::keys::search::Reseed;
 use crate::machine::config::Config;
 use crate::machine::guest::{Cluster, Guest};
 use crate::machine::io::{Action, Io, Wire};

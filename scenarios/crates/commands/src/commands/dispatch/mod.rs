@@ -13,7 +13,8 @@ use super::{
     blame, check, ci, completions, demo, diff, explain, hunt, list, merge, metrics, new, regress, replay, run, schema,
     shrink, trace,
 };
-use crate::cli::{Format, Look};
+use crate::options::{Format, Look};
+use crate::search::hunt::Guides;
 
 mod groups;
 mod options;
@@ -155,6 +156,9 @@ pub trait Extension: Sync {
     /// Returns how the guard treats one of its commands. `None` if that needs no guard.
     fn restarts(&self, matches: &ArgMatches) -> Option<Restarts>;
 
+    /// Returns the guides of the hunts of its scenarios.
+    fn guides(&self) -> &'static dyn Guides;
+
     /// Runs any command, in place of [`Session::dispatch`]. `command` is `None` for one of its own.
     fn dispatch(&self, session: &Session<'_>, matches: &ArgMatches, command: Option<Command>) -> Exit;
 }
@@ -164,6 +168,7 @@ pub struct Session<'a> {
     pub look: Look,
     pub tables: Tables,
     pub(crate) command_line: CommandLine<'a>,
+    pub(crate) guides: Option<&'static dyn Guides>,
 }
 
 impl Session<'_> {
@@ -186,7 +191,7 @@ impl Session<'_> {
 
     /// Runs a command whose inputs are selected.
     pub fn run(&self, command: &Command) -> Exit {
-        let Session { ref look, tables, command_line } = *self;
+        let Session { ref look, tables, command_line, guides } = *self;
         if let Some(directory) = outputs::directory(command) {
             own_files::set_output_directory(directory);
         }
@@ -204,8 +209,8 @@ impl Session<'_> {
             Command::Ci(args) => ci::ci(args, look, tables),
             Command::Regress { what } => regress::regress(what, look, &tables),
             Command::Check(args) => check::check(args, look),
-            Command::Hunt(args) => hunt::hunt(args, look, tables),
-            Command::Merge(args) => merge::merge(args, look, tables),
+            Command::Hunt(args) => hunt::hunt(args, look, tables, guides),
+            Command::Merge(args) => merge::merge(args, look, tables, guides),
             Command::Replay(args) => replay::replay(args, look, &tables),
             Command::Trace(args) => trace::trace(args, look, &tables),
             Command::Metrics(args) => metrics::metrics(args, look, &tables),

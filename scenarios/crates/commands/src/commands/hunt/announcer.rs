@@ -16,7 +16,7 @@ use shaketable_text::{Hunted, Synopsis, counted, hunt_closing_text, new_finding_
 
 use super::Output;
 use super::results::prey;
-use crate::cli::Format;
+use crate::options::Format;
 use crate::search::hunt::{Evidence, Find, State};
 
 /// The finding of a Rust protocol waits for this many runs. They take a few seconds, and usually

@@ -26,14 +26,14 @@ use shaketable_text::{Exit, Style, command, counted};
 
 use super::function_coverage::FunctionCoverage;
 use super::{fresh, refuse};
-use crate::cli::number::{number, number_in};
-use crate::cli::shard::Part;
-use crate::cli::{Format, Look, Search};
+use crate::options::number::{number, number_in};
+use crate::options::shard::Part;
+use crate::options::{Format, Look, Search};
 use crate::output::junit::Junit;
 use crate::output::progress::Reminder;
 use crate::output::report_file::Report;
 use crate::search::hunt::{
-    Build, Earlier, Identity, Merged, State, Store, Waivers, check_readable, lost_failure, recall, shard_folder,
+    Build, Earlier, Guides, Identity, Merged, State, Store, Waivers, check_readable, lost_failure, recall, shard_folder,
 };
 use crate::shards::Executable;
 use crate::triage::{Baseline, Collector};
@@ -166,7 +166,12 @@ const SLOW_SUITE: &str = "note: the suite is slow in the simulator, and a hunt r
 ///
 /// # Errors
 /// If the report cannot be printed.
-pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
+pub(super) fn hunt(
+    args: &HuntArgs,
+    look: &Look,
+    tables: Tables,
+    guides: Option<&'static dyn Guides>,
+) -> io::Result<Exit> {
     let output = Output {
         details: args.details,
         format: args.format,
@@ -175,6 +180,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         baseline: &args.baseline,
         look,
         tables,
+        guides,
     };
     let mut opened = match open(args, &output) {
         Ok(opened) => opened,
@@ -227,10 +233,10 @@ pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Resu
 fn load(paths: &[PathBuf], search: Option<Search>, output: &Output<'_>) -> Result<(Vec<Scenario>, Search), LoadError> {
     let mut scenarios = read_all(paths, &output.tables, stderr_style(output.look.color) == Style::Color)?;
     scenarios.iter_mut().for_each(|scenario| scenario.plan.remove_sequence());
-    let runs_programs = scenarios.iter().all(|scenario| scenario.protocol.hosted);
-    let search = search.unwrap_or(if runs_programs { Search::Guided } else { Search::Drawn(Strategy::Auto) });
+    let have_guides = scenarios.iter().all(|scenario| scenario.generator.is_some());
+    let search = search.unwrap_or(if have_guides { Search::Guided } else { Search::Drawn(Strategy::Auto) });
     for scenario in &mut scenarios {
-        let is_dense = search == Search::Guided && scenario.has_dense_faults();
+        let is_dense = search == Search::Guided && scenario.generator.is_some();
         scenario.strategy = if is_dense { Strategy::Auto } else { search.strategy() };
         scenario.runtime.track_inputs();
     }
@@ -258,8 +264,12 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     let mut folder = args.out.clone().unwrap_or_else(|| Path::new(OUT).join(identity.name()));
     folder.extend(shard.map(shard_folder));
     let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
-    let build =
-        Build { scenarios: &scenarios, is_guided: search == Search::Guided, executable: Executable::current()? };
+    let build = Build {
+        scenarios: &scenarios,
+        is_guided: search == Search::Guided,
+        guides: output.guides,
+        executable: Executable::current()?,
+    };
     heartbeat::set_status("running without faults");
     // The store identifies the build by its run without faults.
     let reminder = (!output.look.quiet && scenarios.iter().any(Scenario::has_suite)).then(|| {
@@ -296,8 +306,12 @@ fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<(Opene
     };
     let (scenarios, search) = load(&merged.identity.paths(), search, output).map_err(with_help)?;
     let identity = Identity::new(&scenarios, &search.name());
-    let build =
-        Build { scenarios: &scenarios, is_guided: search == Search::Guided, executable: Executable::current()? };
+    let build = Build {
+        scenarios: &scenarios,
+        is_guided: search == Search::Guided,
+        guides: output.guides,
+        executable: Executable::current()?,
+    };
     merged.check_scenarios(&identity)?;
     let mut refusal = match &merged.mixture {
         Some(why) => Some((Exit::Nondeterministic, why.clone())),

@@ -16,7 +16,7 @@ use shaketable_sim::base::time::Span;
 use shaketable_sim::result::remark::Remark;
 use shaketable_text::{Canary, HuntFinding, Hunted, HuntedScenario, Nondeterminism, Side, command};
 
-use crate::search::hunt::{self, Clock, Evidence, State};
+use crate::search::hunt::{self, Clock, Evidence, OpenGuides, State};
 
 /// The time for pages after an interrupt. Those of programs are then written only from the cache.
 const PAGES_AFTER_INTERRUPT: Duration = Duration::from_secs(1);
@@ -52,12 +52,13 @@ pub(super) fn span(time: Duration) -> Span {
 pub(super) fn grounds(
     scenarios: &[Scenario],
     state: &State,
-    shard: Shard,
+    guides: &OpenGuides<'_>,
     clocks: &[Clock],
     stopped_shards: &[Shard],
     threads: Option<NonZeroUsize>,
 ) -> Vec<HuntedScenario> {
-    let ground = |((scenario, lane), clock): ((&Scenario, &hunt::Lane), &Clock)| {
+    let ground = |(index, scenario): (usize, &Scenario)| {
+        let (lane, clock) = (&state.lanes[index], clocks[index]);
         let subject = Subject { scenario, side: Side::Own };
         let wavering = |wavering: &hunt::Nondeterminism| Nondeterminism {
             seeds: wavering.runs,
@@ -65,32 +66,35 @@ pub(super) fn grounds(
             split: wavering.split.clone(),
             reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
         };
-        let mut coverage = lane.judged_coverage(scenario);
-        lane.add_progress(scenario, shard, run_time(scenario, *clock, threads), &mut coverage);
-        for shard in stopped_shards {
-            let reason = format!("shard {shard} was stopped before the end of its budget");
-            Remark::decisive_gap("unfinished-shard", &reason, "resume it, and merge again").add_to(&mut coverage);
-        }
-        HuntedScenario {
+        let mut report = HuntedScenario {
             name: scenario.path.display().to_string(),
             protocol: subject.protocol(),
             runs: lane.runs,
             finding: lane.finding,
             completed: lane.completed,
             simulated: Span::nanos(lane.simulated),
-            coverage,
-            states: lane.growth(),
+            coverage: lane.judged_coverage(scenario),
+            states: Vec::new(),
             timed: clock.runs,
             busy: span(clock.busy),
             exceeded: lane.exceeded.clone(),
             excess: lane.excess.clone(),
             inconclusive: lane.judged_inconclusive(),
             wavering: lane.wavering.as_ref().map(wavering),
-            crash_sites: lane.sites.summary(scenario),
-            patterns: lane.patterns.summary(scenario),
+            crash_sites: None,
+            patterns: Vec::new(),
+        };
+        if let Some(guide) = &guides[index] {
+            guide.add_progress(lane, run_time(scenario, clock, threads), &mut report);
         }
+        for shard in stopped_shards {
+            let reason = format!("shard {shard} was stopped before the end of its budget");
+            let gap = Remark::decisive_gap("unfinished-shard", &reason, "resume it, and merge again");
+            gap.add_to(&mut report.coverage);
+        }
+        report
     };
-    scenarios.iter().zip(&state.lanes).zip(clocks).map(ground).collect()
+    scenarios.iter().enumerate().map(ground).collect()
 }
 
 /// Withdraws the verdict of a scenario whose runs have tested an earlier build than its sources.
@@ -114,14 +118,14 @@ fn run_time(scenario: &Scenario, clock: Clock, threads: Option<NonZeroUsize>) ->
 pub(super) fn add_lists(
     hunted: &mut Hunted,
     scenarios: &[Scenario],
-    state: &State,
+    guides: &OpenGuides<'_>,
     shard: Shard,
     (clocks, threads): (&[Clock], Option<NonZeroUsize>),
 ) {
     let mut time = Some(Duration::ZERO);
-    for ((scenario, lane), clock) in scenarios.iter().zip(&state.lanes).zip(clocks) {
-        let runs = lane.remaining_runs(shard);
-        hunted.lists.extend(lane.lists(scenario).into_iter().chain(lane.stalls(scenario)));
+    for ((scenario, guide), clock) in scenarios.iter().zip(guides).zip(clocks) {
+        let runs = guide.as_ref().map_or(0, |guide| guide.remaining_runs(shard));
+        hunted.lists.extend(guide.iter().flat_map(|guide| guide.lists().into_iter().chain(guide.stalls())));
         hunted.remaining_runs += runs;
         let own = || run_time(scenario, *clock, threads)?.checked_mul(runs.try_into().ok()?);
         time = time.and_then(|sum| sum.checked_add(own()?));

@@ -23,10 +23,12 @@ use shaketable_text::{Executions, Exit, Hunted, counted, grouped, hunt_conclusio
 
 use super::announcer::Announcer;
 use super::results::{add_lists, canaries, grounds, prey, span, write_pages};
-use crate::cli::{Format, Look, Search};
+use crate::options::{Format, Look, Search};
 use crate::output::junit::Junit;
 use crate::output::report_file::Report;
-use crate::search::hunt::{Event, Hunt, Options, State, Store, Summary, Waivers};
+use crate::search::hunt::{
+    Event, Guides, Hunt, Lists, Options, State, Store, Summary, Waivers, only_lists, open_guides,
+};
 use crate::triage::{Baseline, Collector};
 
 /// The runs of Rust protocols are too fast for a status after each.
@@ -41,6 +43,7 @@ pub(in crate::commands) struct Output<'a> {
     pub(in crate::commands) baseline: &'a Baseline,
     pub(in crate::commands) look: &'a Look,
     pub(in crate::commands) tables: Tables,
+    pub(in crate::commands) guides: Option<&'static dyn Guides>,
 }
 
 /// A hunt whose folder is open.
@@ -91,18 +94,27 @@ pub(super) fn run(
         stop: interrupt::handle_by_cancelling(),
     });
 
-    let has_programs = scenarios.iter().any(|scenario| scenario.runtime.cost() == RunCost::Seconds);
+    let options = Options {
+        guides: output.guides,
+        is_guided: search == Search::Guided,
+        fails_fast: limits.fails_fast,
+        ends_with_lists: limits.runs.is_none() && limits.lasting.is_none(),
+        waivers: limits.waivers.clone(),
+    };
+    let is_expensive = scenarios.iter().any(|scenario| scenario.runtime.cost() == RunCost::Seconds);
     let (mut announcer, mut updated, before) = (Announcer::new(output, folder, strategy), began, state.runs());
-    let show_status = |state: &State| heartbeat::set_status(&progress_line(&scenarios, state, before, began.elapsed()));
+    let show_status = |state: &State, lists: Option<&dyn Lists>| {
+        heartbeat::set_status(&progress_line(state, lists, before, began.elapsed()));
+    };
     heartbeat::set_deadline(runner.budget.deadline);
-    show_status(&state);
+    show_status(&state, only_lists(&open_guides(&scenarios, &state, &store, &options)));
     let mut watch = |event: Event<'_>| match event {
         _ if look.quiet => {}
-        Event::Progress(state) => {
+        Event::Progress(state, lists) => {
             announcer.on_run(state);
-            if has_programs || updated.elapsed() >= STATUS_INTERVAL {
+            if is_expensive || updated.elapsed() >= STATUS_INTERVAL {
                 updated = Instant::now();
-                show_status(state);
+                show_status(state, lists);
             }
         }
         Event::Phase(text) => tell(&format!("{text}\n")),
@@ -110,19 +122,13 @@ pub(super) fn run(
         Event::Reduced(old, new) => announcer.on_reduction(old, new),
         Event::Found(find) => {
             announcer.on_finding(find);
-            if has_programs {
+            if is_expensive {
                 // The counts of the last status would deny this finding until its run is counted.
                 heartbeat::set_status("checking that finding");
             }
         }
     };
-    let options = Options {
-        is_guided: search == Search::Guided,
-        fails_fast: limits.fails_fast,
-        ends_with_lists: limits.runs.is_none() && limits.lasting.is_none(),
-        waivers: limits.waivers.clone(),
-    };
-    let mut hunt = Hunt::new(&scenarios, (&cases, &store), state, options, &mut watch);
+    let mut hunt = Hunt::new(&scenarios, (&cases, &store), state, options.clone(), &mut watch);
     let kept = hunt.run(runner);
     let Summary { state, clocks, branches, unreached, mechanisms, removal_time, troubles } = hunt.finish();
     heartbeat::set_deadline(None);
@@ -139,6 +145,7 @@ pub(super) fn run(
     warn(&cases.troubles);
     // In JSON, only `speed` may depend on the host.
     let timed_threads = matches!(output.format, Format::Human).then_some(runner.budget.threads);
+    let guides = open_guides(&scenarios, &state, &store, &options);
     let mut done = Hunted {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         strategy: search.name(),
@@ -146,7 +153,7 @@ pub(super) fn run(
         folder: folder.display().to_string(),
         interrupted: runner.is_interrupted(),
         elapsed: span(began.elapsed()),
-        grounds: grounds(&scenarios, &state, store.part(), &clocks, &stopped_shards, timed_threads),
+        grounds: grounds(&scenarios, &state, &guides, &clocks, &stopped_shards, timed_threads),
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
         unreached,
@@ -156,7 +163,7 @@ pub(super) fn run(
     for (hunted, scenario) in done.grounds.iter_mut().zip(&scenarios) {
         super::results::check_images(hunted, scenario, store.base, &output.tables);
     }
-    add_lists(&mut done, &scenarios, &state, store.part(), (&clocks, timed_threads));
+    add_lists(&mut done, &scenarios, &guides, store.part(), (&clocks, timed_threads));
     for (finding, find) in done.prey.iter_mut().zip(&state.finds) {
         finding.known = limits.waivers.file_for(find, &state).map(str::to_owned);
         finding.expected |= finding.known.is_some();
@@ -164,7 +171,7 @@ pub(super) fn run(
     tell(&limits.waivers.near_misses(&state));
     let document = || Document::of_hunt(&done, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
     let written = output.report.write(document);
-    done.executions = has_programs.then(|| Executions {
+    done.executions = is_expensive.then(|| Executions {
         by_purpose: executions.since_then(),
         removal_runs: state.removal_runs,
         removal_time: span(removal_time),
@@ -184,14 +191,14 @@ pub(super) fn run(
 }
 
 /// Describes the progress, for people who wait.
-fn progress_line(scenarios: &[Scenario], state: &State, before: u64, elapsed: Duration) -> String {
+fn progress_line(state: &State, guide: Option<&dyn Lists>, before: u64, elapsed: Duration) -> String {
     let found = counted(state.finds.iter().filter(|find| !find.expected).count() as u64, "failure");
     let start = format!("{}, {found}", counted(state.runs(), "run"));
     let runs = state.runs().saturating_sub(before);
-    if let ([scenario], [lane]) = (scenarios, &state.lanes[..])
-        && let remaining @ 1.. = lane.remaining_runs(Shard::WHOLE)
+    if let Some(guide) = guide
+        && let remaining @ 1.. = guide.remaining_runs(Shard::WHOLE)
     {
-        let lists = lane.lists(scenario);
+        let lists = guide.lists();
         if let Some(suspect) = lists.iter().find_map(|list| list.suspects.first()) {
             return format!("{start}; confirming {suspect}");
         }

@@ -10,7 +10,7 @@ use shaketable_core::output::destination::create_folder;
 use shaketable_core::output::terminal::{print, tell};
 use shaketable_text::{Exit, command};
 
-use crate::cli::Format;
+use crate::options::Format;
 
 #[derive(Args, Debug)]
 pub struct New {

@@ -34,9 +34,9 @@ use shaketable_text::{Exit, FEW, Style, command, counted};
 
 use super::function_coverage::FunctionCoverage;
 use super::{elapsed, fresh, refuse, report, warn};
-use crate::cli::number::{number, number_in};
-use crate::cli::shard::Part;
-use crate::cli::{Details, Format, Look};
+use crate::options::number::{number, number_in};
+use crate::options::shard::Part;
+use crate::options::{Details, Format, Look};
 use crate::output::junit::Junit;
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};

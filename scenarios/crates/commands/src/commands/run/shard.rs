@@ -17,8 +17,8 @@ use shaketable_core::sweep::{Swept, Task, count};
 use shaketable_text::{Exit, counted};
 
 use super::{Run, SeedArg};
-use crate::cli::{Format, Look};
 use crate::commands::{refuse, warn};
+use crate::options::{Format, Look};
 use crate::output::progress::Progress;
 use crate::shards::{Executable, Sheet, probes};
 

@@ -23,8 +23,8 @@ use shaketable_text::recording::{Filter, Place, Recording, Stream};
 use shaketable_text::traffic::{Selection, requests_json, requests_text};
 use shaketable_text::{Exit, Length, Side, Style, causal_slice, grouped, spacetime};
 
-use crate::cli::number::{number, number_in};
-use crate::cli::{Look, Which};
+use crate::options::number::{number, number_in};
+use crate::options::{Look, Which};
 use filters::{by_name_and_time, filter, ordered, selection};
 use output::Output;
 use recorded::{Part, record};

@@ -4,7 +4,7 @@ use shaketable_core::scenario::Scenario;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::sorted::Set;
 
-use super::calm_run::first_run;
+use super::guide::Guides;
 use crate::shards::{Executable, Probe, probes};
 
 /// This build of the simulator and of the tested systems.
@@ -12,6 +12,7 @@ use crate::shards::{Executable, Probe, probes};
 pub(crate) struct Build<'a> {
     pub(crate) scenarios: &'a [Scenario],
     pub(crate) is_guided: bool,
+    pub(crate) guides: Option<&'static dyn Guides>,
     pub(crate) executable: Executable,
 }
 
@@ -22,11 +23,12 @@ impl Build<'_> {
         self.scenarios.iter().find_map(booted).map_or(random, |seed| seed.0)
     }
 
-    /// Returns the probes of a hunt from this seed. That of programs is the run without faults,
-    /// which the hunt needs in any case.
+    /// Returns the probes of a hunt from this seed. If it begins with a run without faults, that
+    /// serves as the probe.
     pub(super) fn probes(self, base: u64) -> Vec<Probe> {
         let mut known = Set::new();
-        let probe = |scenario: &Scenario| match first_run(scenario, base, self.is_guided) {
+        let first_run = |scenario: &Scenario| self.guides?.first_run(scenario, base, self.is_guided);
+        let probe = |scenario: &Scenario| match first_run(scenario) {
             Some((calm, seed)) => vec![Probe::of_calm_run(scenario, &calm, seed)],
             None => probes([(scenario, scenario.seeds.start)].into_iter()),
         };

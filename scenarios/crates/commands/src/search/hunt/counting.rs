@@ -13,9 +13,9 @@ use shaketable_sim::result::Diagnosis;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_text::{Excess, Notice};
 
+use super::guide::Counted;
 use super::known_failures::has_violated;
 use super::prepared::{Finished, PreparedRun};
-use super::sources::Counted;
 use super::state::Nondeterminism;
 use super::{Hunt, scheduling};
 
@@ -124,8 +124,7 @@ impl<'a> Hunt<'a> {
             match &run.verdict {
                 Verdict::Pass => {
                     lane.completed += run.coverage.completed_ops;
-                    let hunted = &self.scenarios[one.lane];
-                    for gap in [hunted.untested_values(), hunted.untested_overload()].iter().flatten() {
+                    if let Some(gap) = self.scenarios[one.lane].untested_overload() {
                         gap.add_to(&mut lane.coverage);
                     }
                 }
@@ -138,7 +137,7 @@ impl<'a> Hunt<'a> {
                 // The set-up meets its requirements, so the hunt itself has made this run idle.
                 // That is harmless unless a list needs its result.
                 Verdict::Inconclusive(_)
-                    if lane.is_set_up && run.diagnosis.missed_requirement && !one.origin.decides_trials() =>
+                    if lane.is_set_up && run.diagnosis.missed_requirement && !one.traits.decides_trials =>
                 {
                     let reason = "the runs in which the servers were not ready in time for the workload";
                     let remedy = "if they start slowly, write `start = \"ready\"` in [program]";
@@ -148,7 +147,7 @@ impl<'a> Hunt<'a> {
                     if why.starts_with(NOTHING_CHECKED)
                         && self.scenarios[one.lane].strategy != Strategy::File
                         && run.coverage.faults_acted > 0
-                        && !one.origin.decides_trials() =>
+                        && !one.traits.decides_trials =>
                 {
                     Notice::new(1, seed, why).add_to(&mut lane.starved);
                 }
@@ -172,9 +171,10 @@ impl<'a> Hunt<'a> {
         let diagnosis = &if *deterministic { diagnosis } else { Diagnosis::default() };
         let mut known_failures = self.known_failures(one.lane, one.place);
         known_failures.retain(|property| has_violated(run, property));
-        let PreparedRun { place, origin, scenario, .. } = one;
-        let counted = Counted { place: *place, origin, scenario, run, diagnosis, known_failures: &known_failures };
         self.state.search_cost += diagnosis.cost;
-        self.sources[one.lane].learn(&mut self.state.lanes[one.lane], &counted);
+        if let Some(guide) = &mut self.guides[one.lane] {
+            let counted = Counted { prepared: one, run, diagnosis, known_failures: &known_failures };
+            guide.learn(&mut self.state.lanes[one.lane], counted);
+        }
     }
 }

@@ -21,11 +21,10 @@ use shaketable_text::story;
 use shaketable_text::{First, NeededFaults, Sought};
 use shaketable_verdicts::classes::{Certainty, Needs};
 
+use super::guide::Counted;
 use super::known_failures::continuable_failure;
-use super::origin::RunOrigin;
 use super::prepared::{Finished, PreparedRun};
 use super::reduction::{is_affordable, is_quick};
-use super::sources::Counted;
 use super::state::{Evidence, Find, Kept, State};
 use super::{Event, Hunt, ledger};
 use crate::search::necessary::untested;
@@ -47,7 +46,7 @@ impl Hunt<'_> {
     pub(super) fn look_up(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<Result<usize, usize>> {
         let signature = attempt.failure().filter(|_| attempt.deterministic)?.signature;
         let cause = counted_cause(&self.state, attempt.cause());
-        let needs = needs(&one.scenario, &attempt.run, one.origin.certainty());
+        let needs = needs(&one.scenario, &attempt.run, one.traits.certainty);
         Some(
             self.state.find((&one.subject().protocol(), &signature, expects(&one.scenario, &signature), &cause), needs),
         )
@@ -114,12 +113,12 @@ impl Hunt<'_> {
             return true;
         }
 
-        let counted = Counted { place: one.place, origin: &one.origin, scenario, run, diagnosis, known_failures: &[] };
-        let mut trial = one.source.describe(&self.sources[one.lane], &self.state.lanes[one.lane], &counted);
+        let counted = Counted { prepared: one, run, diagnosis, known_failures: &[] };
+        let mut trial = self.guides[one.lane].as_ref().and_then(|guide| guide.describe(counted));
         trial.iter_mut().for_each(|name| scenario.runtime.mask(name));
         let start = if self.unreplayed(one, attempt).is_some() { Start::Snapshot } else { Start::Boot };
         let evidence = self.save_run(scenario, run, &signature, self.cases.render, start);
-        let kept = Kept { trial, ..Kept::new(scenario, run, evidence, one.origin.certainty()) };
+        let kept = Kept { trial, ..Kept::new(scenario, run, evidence, one.traits.certainty) };
         let (Ok(index) | Err(index)) = found;
         if found.is_ok() {
             self.replace_kept(index, kept);
@@ -137,8 +136,7 @@ impl Hunt<'_> {
             && find.kept.faults.as_ref().is_some_and(|faults| !faults.is_minimal);
         self.removals.begin(runner, find, scenario, attempt);
         if found.is_err() {
-            // A short run has few faults, and must not hold up the next ones.
-            let is_short = matches!(one.origin, RunOrigin::Short(_)) && !self.options.fails_fast;
+            let is_short = one.traits.is_short && !self.options.fails_fast;
             self.report(index, is_quick(scenario, run) && !is_short);
         }
         if start == Start::Boot {
@@ -280,7 +278,7 @@ fn replaces(one: &PreparedRun<'_>, run: &Run<AnyService>, kept: &Kept) -> bool {
     let is_shorter = run.coverage.events < kept.events / 2;
     let Some(faults) = &kept.faults else { return is_shorter };
     let (own, known) = (run.coverage.faults_acted, faults.remaining.len() as u64);
-    let needs = needs(&one.scenario, run, one.origin.certainty());
+    let needs = needs(&one.scenario, run, one.traits.certainty);
     if needs.classes != kept.needs.classes && needs.certainty.max(kept.needs.certainty) > Certainty::Unknown {
         // With a further class, it may show another defect, and this one would be lost.
         return needs.may_replace(kept.needs) && (needs.certainty > kept.needs.certainty || own <= known);

@@ -58,7 +58,7 @@ fn states_sampled() {
     Fuzz { name: "states", seeds, words, inputs: 2_000 }.run(|input| {
         let text = String::from_utf8_lossy(input);
         for text in [Some(text.to_string()), with_correct_digest(&text)].into_iter().flatten() {
-            let record = match read(&text, &identity) {
+            let record = match read(&text, &identity, None) {
                 Ok(record) => record,
                 Err(why) => {
                     assert!(!why.is_empty() && why.len() <= 200 + text.len(), "{why}");
@@ -73,7 +73,7 @@ fn states_sampled() {
             );
             assert!(scheduling::next(&state.lanes, &|_| true).iter().all(|lane| *lane < scenarios.len()));
             assert!(state.runs() <= u64::MAX / 2, "there is room for more");
-            let again = read(&write(&record), &identity).expect("it has been written");
+            let again = read(&write(&record), &identity, None).expect("it has been written");
             assert_eq!((again.base, &again.state), (record.base, state));
         }
     });
@@ -90,7 +90,7 @@ mod repaired {
         let folder = Folder::new("fuzz-hunt-unsound");
         hunt_in(&folder.0, &scenarios, 40, 1);
         let right = fs::read_to_string(folder.0.join("hunt.json")).unwrap();
-        assert!(read(&right, &identity).is_ok());
+        assert!(read(&right, &identity, None).is_ok());
         for (piece, instead) in [
             ("\"rest\":[]", "\"rest\":[{\"lane\":4,\"place\":0,\"bug\":null,\"made\":null}]"),
             ("\"lanes\":[", "\"lanes\":[],\"old\":["),
@@ -98,7 +98,7 @@ mod repaired {
             let wrong = rest_empty(&right).replacen(piece, instead, 1);
             assert!(wrong.contains(instead), "{piece} is not in {right}");
             let wrong = with_correct_digest(&wrong).expect("JSON");
-            assert_eq!(read(&wrong, &identity).err().as_deref(), Some("the file is corrupt"), "{instead}");
+            assert_eq!(read(&wrong, &identity, None).err().as_deref(), Some("the file is corrupt"), "{instead}");
         }
     }
 

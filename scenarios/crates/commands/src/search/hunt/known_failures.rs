@@ -19,8 +19,7 @@ use shaketable_sim::result::properties::split_property;
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::Hunt;
-use super::prepared::{Finished, PreparedRun};
-use super::sources::Repeat;
+use super::prepared::{Finished, PreparedRun, Repeat};
 use super::state::{Evidence, Find};
 
 /// Bounds the size of cases if programs put values into the ids of their assertions.
@@ -38,7 +37,7 @@ pub(super) fn continuable_failure(scenario: &Scenario, attempt: &Attempt) -> Opt
     attempt.failure().map(|failure| failure.signature).filter(|signature| can_continue(scenario, signature))
 }
 
-pub(super) fn has_violated(run: &Run<AnyService>, name: &str) -> bool {
+pub fn has_violated(run: &Run<AnyService>, name: &str) -> bool {
     run.coverage.property(name).is_some_and(|property| property.violated > 0)
 }
 
@@ -68,13 +67,12 @@ impl<'a> Hunt<'a> {
         one: &PreparedRun<'a>,
         run: &Run<AnyService>,
     ) -> Option<PreparedRun<'a>> {
-        if !one.is_altered || one.origin.certainty() < Certainty::Likely {
+        if !one.is_altered || one.traits.certainty < Certainty::Likely {
             return None;
         }
         let mut known = self.known_failures(one.lane, one.place);
         known.remove(known.iter().position(|name| has_violated(run, name) && self.case_of(name, one, run).is_none())?);
-        let (scenario, _) =
-            one.source.make(&self.sources[one.lane], &self.state.lanes[one.lane], one.place, &one.origin);
+        let scenario = self.unaltered(one.lane, one.place, &one.origin).scenario;
         let enabled = PreparedRun { scenario, purpose: Purpose::Continuation, repeat: Repeat::Never, ..one.clone() };
         Some(enabled.with_full_limits().disabling(&known))
     }
@@ -84,7 +82,7 @@ impl<'a> Hunt<'a> {
         let finds =
             self.state.finds.iter().enumerate().filter(|(_, find)| find.signature == signature && !find.expected);
         let (indexes, cases): (Vec<usize>, Vec<Needs>) = finds.map(|(index, find)| (index, find.kept.needs)).unzip();
-        Needs { classes: classes_in(run), certainty: one.origin.certainty() }
+        Needs { classes: classes_in(run), certainty: one.traits.certainty }
             .case_among(&cases, &|case, other| self.state.is_common(&|find| find.signature == signature, case, other))
             .map(|case| indexes[case])
     }

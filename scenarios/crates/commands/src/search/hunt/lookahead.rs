@@ -32,7 +32,7 @@ fn key(due: &DueRun) -> Key {
 impl Hunt<'_> {
     /// Returns whether no run depends on the result of another.
     pub(super) fn can_look_ahead(&self) -> bool {
-        self.scenarios.iter().all(|scenario| !scenario.protocol.hosted)
+        self.guides.iter().all(Option::is_none)
     }
 
     /// Does the runs of the present round and of the following ones.

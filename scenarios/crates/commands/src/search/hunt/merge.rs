@@ -14,10 +14,10 @@ use shaketable_text::{Exit, Notice};
 
 use super::build::Build;
 use super::finds::file_name;
+use super::guide::Guides;
 use super::ledger;
 use super::recall::case_files;
-use super::scheduling::TURN;
-use super::state::{Evidence, Find, Lane, State};
+use super::state::{Evidence, Find, Lane, State, TURN};
 use super::store::{Earlier, FILE, Identity, Record, Store, parse};
 use crate::shards::{Probe, Refusal, none_missing};
 
@@ -60,11 +60,11 @@ fn cannot_add(folder: &Path, why: &str) -> String {
 }
 
 impl ShardState {
-    fn read(file: &Path) -> Result<ShardState, Refusal> {
+    fn read(file: &Path, guides: Option<&dyn Guides>) -> Result<ShardState, Refusal> {
         let text = fs::read(file).and_then(|bytes| input::decode(&bytes));
         let text = text.map_err(|error| refuse(Exit::Usage, file, &error.to_string()))?;
         let again = |why| refuse(Exit::Inconclusive, file, &format!("{why}; remove it, and run this shard again"));
-        let mut record = parse(&text).map_err(again)?;
+        let mut record = parse(&text, guides).map_err(again)?;
         let shard = record.hunt.shard().ok_or_else(|| refuse(Exit::Usage, file, "it is no shard"))?;
         record.hunt = record.hunt.of_shard(None);
         Ok(ShardState { shard, folder: file.parent().unwrap_or(file).to_owned(), record })
@@ -100,8 +100,8 @@ impl Merged {
     ///
     /// # Errors
     /// If they belong to several hunts, or if a shard is missing.
-    pub(crate) fn read(files: &[PathBuf]) -> Result<Merged, Refusal> {
-        let mut shards = files.iter().map(|file| ShardState::read(file)).collect::<Result<Vec<_>, _>>()?;
+    pub(crate) fn read(files: &[PathBuf], guides: Option<&dyn Guides>) -> Result<Merged, Refusal> {
+        let mut shards = files.iter().map(|file| ShardState::read(file, guides)).collect::<Result<Vec<_>, _>>()?;
         let mut mixture = None;
         for other in &shards {
             if let Some(why) = other.mismatch(&shards[0]) {
@@ -127,18 +127,18 @@ impl Merged {
         let identity = hunt.clone();
         let mut merged =
             Merged { identity, base: *base, mixture, stopped_shards, unlisted, state, folders: Vec::new() };
-        shards.into_iter().for_each(|shard| merged.add(shard));
+        shards.into_iter().for_each(|shard| merged.add(shard, guides));
         merged.state.merged_runs = merged.state.runs();
         Ok(merged)
     }
 
-    fn add(&mut self, ShardState { shard, folder, record }: ShardState) {
+    fn add(&mut self, ShardState { shard, folder, record }: ShardState, guides: Option<&dyn Guides>) {
         for (own, other) in self.state.lanes.iter_mut().zip(record.state.lanes) {
             if let Some(files) = own.system.difference(&other.system).filter(|_| own.runs > 0 && other.runs > 0) {
                 let why = format!("it has tested a different system ({files})");
                 self.mixture.get_or_insert_with(|| cannot_add(&folder, &why));
             }
-            own.merge(other, shard);
+            own.merge(other, shard, guides);
         }
         self.state.removal_runs += record.state.removal_runs;
         self.state.removal_cost += record.state.removal_cost;
@@ -228,7 +228,7 @@ fn copy_case(source: &Path, target: &Path) -> Result<String, String> {
 }
 
 impl Lane {
-    fn merge(&mut self, other: Lane, shard: Shard) {
+    fn merge(&mut self, other: Lane, shard: Shard, guides: Option<&dyn Guides>) {
         // A resumed hunt continues after the last index that any shard has used.
         let end = other.runs.checked_sub(1).map_or(0, |last| shard.interleaved(last, TURN) + 1);
         let end = end.max(self.runs + self.skipped);
@@ -249,13 +249,10 @@ impl Lane {
             (own, other) => *own = other,
         }
         self.branches.extend(other.branches);
-        self.archive.merge(other.archive, self.runs);
         self.classes.merge(other.classes);
-        self.sites.merge(other.sites);
-        self.patterns.merge(other.patterns);
-        other.short.into_iter().for_each(|short| self.short.get_or_insert_default().merge(short));
-        self.races.merge(other.races);
-        self.requests.merge(other.requests);
+        if let Some(guides) = guides {
+            guides.merge(&mut self.plans, &other.plans, self.runs);
+        }
         self.add_pairs(other.pairs);
         self.first_runs.append(other.first_runs);
         self.system.add(other.system);

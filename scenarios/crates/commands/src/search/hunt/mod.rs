@@ -11,11 +11,9 @@
 //!
 //! The modules:
 //!
-//! - `scheduling` divides the budget among scenarios, and `sources` makes the runs of each.
-//!   `shares` divides it among those. For protocols, `lookahead` begins them before they are due.
-//! - For programs, `patterns`, `sites`, `requests` and `races` are the list that comes first,
-//!   `progress` says how far it is, and an `archive` keeps moments to branch at.
-//!   Expensive programs begin with `short_runs`, whose suspected `stalls` are checked later.
+//! - `scheduling` divides the budget among scenarios. Each run is drawn from the seed of its index,
+//!   and `lookahead` begins it before it is due.
+//! - The scenarios of a back end have a `guide` instead, which begins with their `setup`.
 //! - `counting` takes the results. `finds` keeps the cheapest case of each failure, `reduction`
 //!   removes its unneeded faults, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
@@ -25,43 +23,33 @@
 //! - `state` is the progress of the hunt, and `store` the folder in which it is saved. `build`
 //!   and `recall` check that its runs and cases still hold.
 
-mod archive;
 mod build;
-mod calm_run;
 mod canary;
 mod counting;
 mod examples;
 mod finds;
+mod generated;
+mod guide;
 mod known_failures;
-mod late_start;
 mod ledger;
 mod limits;
 mod lookahead;
 mod merge;
-pub mod origin;
-mod patterns;
+mod origin;
 mod prepared;
-mod progress;
-mod races;
 mod recall;
 mod reduction;
 mod replay;
-mod requests;
 mod restart;
 mod scheduling;
-mod shares;
-mod short_run;
-mod short_runs;
+mod setup;
 mod short_waits;
-pub mod sites;
-mod sources;
-mod stalls;
 mod state;
 mod store;
-mod trial_result;
 mod waivers;
 mod yields;
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
@@ -73,26 +61,30 @@ use shaketable_core::execution::parallel::WorkItem;
 use shaketable_core::execution::repetition::is_repeated;
 use shaketable_core::execution::runner::{Runner, unlimited};
 use shaketable_core::runtime::Cancelled;
-use shaketable_core::runtime::executions::Purpose;
 use shaketable_core::scenario::Scenario;
 use shaketable_core::sweep::case_store::Cases;
 use shaketable_core::sweep::confirmation::deferred_signature;
+use shaketable_sim::base::rng::Seed;
 use shaketable_text::{Canary, MechanismTotals, Unreached};
 
 use known_failures::continuable_failure;
-use origin::RunOrigin;
-use prepared::{Finished, PreparedRun};
 use reduction::Removals;
-use scheduling::TURN;
-use sources::{Repeat, Sources};
 use state::DueRun;
 use yields::Yields;
 
 pub(crate) use build::Build;
 pub(crate) use examples::Branches;
+pub(crate) use guide::OpenGuides;
+pub use guide::{Announce, Assignment, Counted, Guide, Guides, Lists};
+pub use known_failures::has_violated;
 pub(crate) use merge::{Merged, shard_folder};
+pub use origin::Origin;
+pub use prepared::{Finished, FullLimits, PreparedRun, Repeat, RunTraits};
 pub(crate) use recall::{check_readable, lost_failure, recall};
-pub(crate) use state::{Evidence, Find, Lane, Nondeterminism, State, takes_canaries};
+pub(crate) use setup::open_guides;
+pub use short_waits::has_recovered;
+pub(crate) use state::{Evidence, Find, Nondeterminism, State, takes_canaries};
+pub use state::{Lane, MOST, SavedPlans, TURN};
 pub(crate) use store::{Earlier, Identity, Store};
 pub(crate) use waivers::Waivers;
 
@@ -101,7 +93,8 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Default)]
 pub(crate) struct Options {
-    /// Whether programs also get patterns, trials of crash sites and branches.
+    pub(crate) guides: Option<&'static dyn Guides>,
+    /// Whether the guides choose the runs.
     pub(crate) is_guided: bool,
     /// Whether the first unexpected failure ends the hunt.
     pub(crate) fails_fast: bool,
@@ -114,8 +107,9 @@ pub(crate) struct Options {
 pub(crate) enum Event<'a> {
     /// A step begins that may take minutes.
     Phase(&'a str),
-    /// A run has been counted, or the hunt returns to its runs.
-    Progress(&'a State),
+    /// A run has been counted, or the hunt returns to its runs. The lists are those of its only
+    /// scenario.
+    Progress(&'a State, Option<&'a dyn Lists>),
     /// An unexpected failure is new. Its case and the state are saved.
     Found(&'a Find),
     /// The removal of its unneeded faults begins.
@@ -127,7 +121,7 @@ pub(crate) enum Event<'a> {
 /// A search through scenarios.
 pub(crate) struct Hunt<'a> {
     scenarios: &'a [Scenario],
-    sources: Vec<Sources<'a>>,
+    guides: OpenGuides<'a>,
     cases: &'a Cases,
     store: &'a Store,
     options: Options,
@@ -195,10 +189,9 @@ impl<'a> Hunt<'a> {
         // Another build may not have the same planted bugs, even if it behaves the same otherwise.
         let planted = |due: &DueRun| due.bug.is_none() || canary::planted_bug(&scenarios[due.lane], due).is_some();
         state.rest.retain(planted);
-        let sources = |scenario| Sources::new(scenario, store.base, store.part(), &options);
         Hunt {
             scenarios,
-            sources: scenarios.iter().map(sources).collect(),
+            guides: open_guides(scenarios, &state, store, &options),
             cases,
             store,
             options,
@@ -223,9 +216,10 @@ impl<'a> Hunt<'a> {
             self.count(&one, finished);
         }
         let branches = self.branches();
-        let Hunt { sources, state, clocks, yields, removals, troubles, .. } = self;
-        let unreached =
-            sources.iter().zip(&state.lanes).filter_map(|(sources, lane)| sources.unreached(lane)).collect();
+        self.save_plans();
+        let Hunt { scenarios, state, clocks, yields, removals, troubles, .. } = self;
+        let generated = scenarios.iter().zip(&state.lanes).filter(|(scenario, _)| scenario.samples_mechanisms());
+        let unreached = generated.map(|(scenario, lane)| generated::unreached(scenario, lane)).collect();
         Summary { state, clocks, branches, unreached, mechanisms: yields.0, removal_time: removals.elapsed, troubles }
     }
 
@@ -267,20 +261,32 @@ impl<'a> Hunt<'a> {
         self.save_state()
     }
 
+    /// Copies the progress of the guides into the state.
+    fn save_plans(&mut self) {
+        for (lane, guide) in self.state.lanes.iter_mut().zip(&self.guides) {
+            guide.iter().for_each(|guide| lane.plans = guide.save());
+        }
+    }
+
+    fn report_progress(&mut self) {
+        (self.watch)(Event::Progress(&self.state, only_lists(&self.guides)));
+    }
+
     fn save_state(&mut self) -> std::io::Result<()> {
+        self.save_plans();
         self.store.keep(&self.state)?;
         self.saved_at = Instant::now();
         Ok(())
     }
 
-    /// Saves the state within a round, which takes minutes for programs.
+    /// Saves the state within a round, which may take minutes.
     fn save_state_early(&mut self) {
         // The save after the round reports any error.
         let _ = self.save_state();
     }
 
     /// Returns whether further runs are useless: one has run away, the audit has failed, or all
-    /// scenarios are programs that cannot be simulated.
+    /// scenarios cannot be simulated.
     fn must_stop(&self) -> bool {
         self.ran_away || self.audit.has_failed() || self.state.lanes.iter().all(Lane::cannot_be_simulated)
     }
@@ -321,17 +327,18 @@ impl<'a> Hunt<'a> {
         advance: &dyn Fn(&mut State),
     ) -> Step {
         let known = self.known_failures(one.lane, one.place);
-        let plan = self.state.lanes[one.lane].premises();
+        let premises = |hunt: &Hunt<'_>| Some(hunt.guides[one.lane].as_ref()?.premises(&hunt.state.lanes[one.lane]));
+        let plan = premises(self);
         match one.bug {
             Some(bug) => self.take_canary(one, bug, &finished.attempt),
             None if self.take(runner, one.clone(), finished).is_ok() => {}
             None => return Step { is_taken: false, may_continue: false },
         }
-        if one.origin == RunOrigin::Listing {
+        if one.traits.is_listing {
             // The run is counted, so the next start would not plan the list.
-            unlimited(self.plan_list(Runner::UNLIMITED, one.clone()));
+            unlimited(self.plan_lists(Runner::UNLIMITED, one.clone()));
         }
-        let is_replanned = plan != self.state.lanes[one.lane].premises();
+        let is_replanned = plan != premises(self);
         advance(&mut self.state);
         if is_replanned {
             self.state.rest.retain(|due| due.lane != one.lane);
@@ -339,7 +346,7 @@ impl<'a> Hunt<'a> {
         if self.saved_at.elapsed() >= SAVE_INTERVAL {
             self.save_state_early();
         }
-        (self.watch)(Event::Progress(&self.state));
+        self.report_progress();
         // The remaining runs were prepared without a failure that has just become known.
         let is_outdated = is_replanned || known != self.known_failures(one.lane, one.place);
         if is_outdated {
@@ -352,11 +359,17 @@ impl<'a> Hunt<'a> {
     /// Returns the runs of the next round, with its canary runs first.
     fn round(&self, lanes: &[Lane], canaries: &[Canary]) -> VecDeque<DueRun> {
         let turn = |lane: usize| {
-            let due =
-                |(place, made)| DueRun { lane, place, bug: None, made: (made != RunOrigin::Anew).then_some(made) };
-            self.sources[lane].turn(&lanes[lane]).map(due).collect()
+            let fresh = || vec![Origin::Anew; TURN as usize];
+            let origins = self.guides[lane].as_ref().map_or_else(fresh, |guide| guide.turn(&lanes[lane]));
+            let due = |(ahead, made)| DueRun {
+                lane,
+                place: lanes[lane].place(self.store.part(), ahead),
+                bug: None,
+                made: (made != Origin::Anew).then_some(made),
+            };
+            origins.into_iter().enumerate().map(due).collect()
         };
-        let has_runs = |lane: usize| !self.sources[lane].is_exhausted(&lanes[lane]);
+        let has_runs = |lane: usize| self.guides[lane].as_ref().is_none_or(|guide| !guide.is_exhausted(&lanes[lane]));
         let turns: Vec<Vec<DueRun>> = scheduling::next(lanes, &has_runs).into_iter().map(turn).collect();
         let canaries = canary::canary_runs(&turns.concat(), self.scenarios, canaries);
         canaries.into_iter().chain(scheduling::order(lanes, turns)).collect()
@@ -365,9 +378,6 @@ impl<'a> Hunt<'a> {
     /// Prepares a run.
     fn prepare(&self, due: &DueRun) -> PreparedRun<'a> {
         let &DueRun { lane, place, .. } = due;
-        let origin = due.made.clone().unwrap_or(RunOrigin::Anew);
-        let source = self.sources[lane].of(&origin);
-        let (scenario, seed) = source.make(&self.sources[lane], &self.state.lanes[lane], place, &origin);
         let bug = canary::planted_bug(&self.scenarios[lane], due);
         let position = self.store.part().position(place, TURN);
         let repeat = match bug.is_none() && is_repeated(&self.scenarios[lane], position) {
@@ -375,16 +385,26 @@ impl<'a> Hunt<'a> {
             true => Repeat::Always,
             false => Repeat::Never,
         };
-        let purpose = Purpose::Run;
-        let wait = origin.short_wait();
-        let (is_altered, full_limits) = (false, None);
-        let run =
-            PreparedRun { lane, place, origin, source, scenario, is_altered, full_limits, seed, purpose, repeat, bug };
-        wait.into_iter().fold(run, PreparedRun::waiting).disabling(&self.known_failures(lane, place))
+        let run = self.unaltered(lane, place, due.made.as_ref().unwrap_or(&Origin::Anew));
+        PreparedRun { repeat, bug, ..run }.disabling(&self.known_failures(lane, place))
+    }
+
+    /// Returns the run of an origin, with all its properties enabled.
+    fn unaltered(&self, lane: usize, place: u64, origin: &Origin) -> PreparedRun<'a> {
+        let seed = Seed(self.store.base.saturating_add(place));
+        match &self.guides[lane] {
+            Some(guide) => guide.prepare(place, origin),
+            None => PreparedRun::new(lane, place, Cow::Borrowed(&self.scenarios[lane]), seed),
+        }
     }
 }
 
-/// Returns whether no further run should begin until this result of programs is taken. Later runs
+/// Returns the lists of a hunt with one scenario.
+pub(crate) fn only_lists<'g>(guides: &'g OpenGuides<'_>) -> Option<&'g dyn Lists> {
+    if let [Some(only)] = &guides[..] { Some(only.as_ref()) } else { None }
+}
+
+/// Returns whether no further run should begin until this expensive result is taken. Later runs
 /// would repeat its failure before they can disable it, or replace the only thread's snapshots.
 fn should_wait_for(one: &PreparedRun<'_>, finished: &Finished, threads: NonZeroUsize) -> bool {
     deferred_signature(&one.scenario, &finished.attempt.run).is_some()

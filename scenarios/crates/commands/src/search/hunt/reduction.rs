@@ -121,7 +121,7 @@ impl Hunt<'_> {
             let index = self.remove_superseded(index);
             self.announced.push(self.state.finds[index].kept.evidence.clone());
             (self.watch)(Event::Reduced(&announced, &self.state.finds[index]));
-            (self.watch)(Event::Progress(&self.state));
+            self.report_progress();
         }
         self.removals.elapsed += began.elapsed();
     }

@@ -2,6 +2,7 @@
 
 use shaketable_core::execution::runner::{Budget, Runner};
 
+use super::setup::open_guides;
 use super::yields::Yields;
 use super::{Clock, Hunt, State};
 
@@ -34,6 +35,7 @@ impl Hunt<'_> {
             find.first = known.and_then(|known| known.first.clone());
         }
         self.state = State { finds, ..earlier };
+        self.guides = open_guides(self.scenarios, &self.state, self.store, &self.options);
         self.clocks.fill(Clock::default());
         self.yields = Yields::new();
         self.ran_away = false;

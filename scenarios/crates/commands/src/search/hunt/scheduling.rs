@@ -16,15 +16,9 @@ use shaketable_sim::result::reason::{Reason, ReasonKind};
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_sim::result::table::RunResult;
 use shaketable_text::{Notice, counted};
-use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::result::is_mostly_excused;
 
-use super::short_run::ShortRun;
-use super::short_runs::ShortRuns;
-use super::state::{DueRun, Lane};
-
-/// Number of runs in a turn.
-pub(super) const TURN: u64 = 32;
+use super::state::{DueRun, Lane, TURN};
 
 /// Maximum number of scenarios with a turn in the same round: enough work for many threads.
 const TURNS: usize = 8;
@@ -81,12 +75,6 @@ pub(super) fn charge(events: u64, met_before: Option<u64>) -> u64 {
 }
 
 impl Lane {
-    /// Returns the facts whose change ends a turn, because its remaining runs are the wrong ones.
-    pub(super) fn premises(&self) -> (Vec<Classes>, bool, Option<ShortRun>) {
-        let stall = self.short.as_ref().and_then(ShortRuns::due_stall);
-        (self.classes.failing(), self.patterns.has_suspects(), stall.cloned())
-    }
-
     /// Returns the runs that deny the hunt a verdict. A few starved ones do not, because faults may
     /// outlast the workload of any system.
     pub(crate) fn judged_inconclusive(&self) -> Option<Notice> {

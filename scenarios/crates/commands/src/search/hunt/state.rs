@@ -4,26 +4,27 @@
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use shaketable_core::runtime::identity::SystemIdentity;
 use shaketable_core::scenario::{Expected, Scenario};
 use shaketable_core::sweep::first_runs::FirstRuns;
+use shaketable_core::sweep::shard::Shard;
 use shaketable_sim::check::Abort;
 use shaketable_sim::result::Coverage;
 use shaketable_text::{Canary, Excess, First, NeededFaults, Notice, Split};
 use shaketable_verdicts::classes::{Classes, Needs, Tally};
 
-use super::archive::Archive;
-use super::origin::RunOrigin;
-use super::patterns::PatternList;
-use super::races::RaceList;
-use super::requests::RequestList;
-use super::shares::Shares;
-use super::short_runs::ShortRuns;
-use super::sites::SitePass;
+use super::origin::Origin;
+
+/// Number of runs in a turn.
+pub const TURN: u64 = 32;
+
+/// The progress of a guide, as the state file has it.
+pub type SavedPlans = Map<String, Value>;
 
 /// Upper bound of a plausible count. At a million events a second, counting this far takes ten
 /// thousand years.
-const MOST: u64 = 1 << 58;
+pub const MOST: u64 = 1 << 58;
 
 /// The progress of a hunt.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -66,14 +67,14 @@ pub(super) struct DueRun {
     /// The bug to plant, if this is a canary run.
     pub(super) bug: Option<String>,
     /// How the run is made; `None` for a fresh run.
-    pub(super) made: Option<RunOrigin>,
+    pub(super) made: Option<Origin>,
 }
 
 /// The progress of one scenario.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Lane {
+pub struct Lane {
     /// Number of runs.
-    pub(crate) runs: u64,
+    pub runs: u64,
     /// Number of indexes that no run has had, because some of the merged shards were slower.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(super) skipped: u64,
@@ -87,7 +88,7 @@ pub(crate) struct Lane {
     /// Simulated time, in nanoseconds.
     pub(crate) simulated: u64,
     /// The coverage of all runs.
-    pub(crate) coverage: Coverage,
+    pub coverage: Coverage,
     /// Runs with more faults than the protocol tolerates.
     pub(crate) exceeded: Option<Notice>,
     /// The first of those in which a stated fault has broken a property.
@@ -95,33 +96,20 @@ pub(crate) struct Lane {
     pub(crate) excess: Option<Excess>,
     /// Whether the run without faults has passed. That run is not counted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_set_up: bool,
+    pub is_set_up: bool,
     /// Runs that exhausted a budget.
-    pub(crate) inconclusive: Option<Notice>,
+    pub inconclusive: Option<Notice>,
     /// Runs in which generated faults have left the checks of the workload without data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) starved: Option<Notice>,
     /// Runs that differed when they were repeated.
     pub(crate) wavering: Option<Nondeterminism>,
-    /// The moments to branch at, in a guided hunt of programs.
-    #[serde(default, skip_serializing_if = "Archive::is_empty")]
-    pub(super) archive: Archive,
-    #[serde(default, skip_serializing_if = "SitePass::is_empty")]
-    pub(crate) sites: SitePass,
-    #[serde(default, skip_serializing_if = "PatternList::is_empty")]
-    pub(crate) patterns: PatternList,
-    #[serde(default, skip_serializing_if = "RequestList::is_empty")]
-    pub(crate) requests: RequestList,
-    #[serde(default, skip_serializing_if = "RaceList::is_empty")]
-    pub(crate) races: RaceList,
-    #[serde(default, skip_serializing_if = "Shares::is_empty")]
-    pub(super) shares: Shares,
-    /// `None` unless a guided hunt of programs has begun with short runs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) short: Option<ShortRuns>,
-    /// The failures of a guided hunt of programs, by their classes of fault.
+    /// The progress of its guide.
+    #[serde(flatten)]
+    pub(super) plans: SavedPlans,
+    /// The failures of a guided hunt, by their classes of fault.
     #[serde(default, skip_serializing_if = "Tally::is_empty")]
-    pub(super) classes: Tally,
+    pub classes: Tally,
     /// The milestones that triggered a generated fault, each with the fault's type, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pairs: Vec<(String, String)>,
@@ -129,10 +117,10 @@ pub(crate) struct Lane {
     pub(crate) first_runs: FirstRuns,
     /// Those of the first runs that derive from another run, by index.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) branches: Vec<(u64, RunOrigin)>,
+    pub(super) branches: Vec<(u64, Origin)>,
     /// The system that the runs have tested.
     #[serde(default, skip_serializing_if = "SystemIdentity::is_empty")]
-    pub(crate) system: SystemIdentity,
+    pub system: SystemIdentity,
 }
 
 fn is_zero(count: &u64) -> bool {
@@ -144,20 +132,15 @@ fn has_no_needs(needs: &Needs) -> bool {
 }
 
 impl Lane {
-    /// Returns the growth of coverage in a guided hunt: numbers of runs, and of states until then.
-    pub(crate) fn growth(&self) -> Vec<(u64, u64)> {
-        self.archive.growth()
+    /// Returns the index of the run that is this far after its next one.
+    pub fn place(&self, shard: Shard, ahead: usize) -> u64 {
+        shard.interleaved(self.runs + self.skipped + ahead as u64, TURN)
     }
 
     /// Returns whether all of its runs were aborted for that reason.
-    pub(super) fn cannot_be_simulated(&self) -> bool {
+    pub fn cannot_be_simulated(&self) -> bool {
         let is_total = |doubt: &Notice| doubt.seeds == self.runs && doubt.abort == Some(Abort::CannotSimulate);
         !self.is_set_up && self.inconclusive.as_ref().is_some_and(is_total)
-    }
-
-    /// Returns the number of runs that are not short.
-    pub(super) fn full_runs(&self) -> u64 {
-        self.short.as_ref().map_or(self.runs, |short| short.full.runs)
     }
 
     pub(super) fn add_pairs(&mut self, pairs: Vec<(String, String)>) {
@@ -295,15 +278,20 @@ impl State {
     }
 
     /// Returns whether a hunt of this many scenarios can have reached this state: everything it
-    /// refers to exists, and its counts are plausible.
-    pub(super) fn is_sound(&self, scenarios: usize) -> bool {
+    /// refers to exists, its counts are plausible, and a guide can have saved its plans.
+    pub(super) fn is_sound(&self, scenarios: usize, can_be_planned: &dyn Fn(&SavedPlans, &[&Origin]) -> bool) -> bool {
         let counted = |lane: &Lane| {
             let own =
                 [lane.runs, lane.skipped, lane.finding, lane.charge, lane.completed, lane.coverage.largest_count()];
-            let short = lane.short.iter().flat_map(|short| [short.total().runs, short.random_runs]);
-            own.into_iter().chain(short).chain(lane.branches.iter().map(|(at, _)| *at)).all(|count| count < MOST)
+            own.into_iter().chain(lane.branches.iter().map(|(at, _)| *at)).all(|count| count < MOST)
+        };
+        let is_planned = |(index, lane): (usize, &Lane)| {
+            let due = self.rest.iter().filter(|due| due.lane == index).filter_map(|due| due.made.as_ref());
+            let origins = Vec::from_iter(due.chain(lane.branches.iter().map(|(_, origin)| origin)));
+            can_be_planned(&lane.plans, &origins)
         };
         self.lanes.len() == scenarios
+            && self.lanes.iter().enumerate().all(is_planned)
             && self.lanes.iter().all(counted)
             && self.rest.iter().all(|due| due.place < MOST && due.lane < scenarios)
             && self.finds.is_sorted_by(|one, next| {

@@ -18,6 +18,8 @@ use shaketable_core::sweep::shard::Shard;
 use shaketable_sim::base::digest::digest_of;
 
 use super::build::Build;
+use super::guide::Guides;
+use super::origin::Origin;
 use super::state::State;
 use crate::shards::{Executable, Probe};
 use crate::stored;
@@ -203,7 +205,7 @@ impl Store {
         let record = match fs::read(&path).and_then(|bytes| input::decode(&bytes)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(cannot(error)),
-            Ok(text) => Some(read(&text, &identity).map_err(cannot_resume)?),
+            Ok(text) => Some(read(&text, &identity, build.guides).map_err(cannot_resume)?),
         };
         let (base, earlier) = match record {
             Some(Record { hunt, base, state }) if hunt.is_of_build(build, base) => {
@@ -253,15 +255,15 @@ pub(super) fn write(record: &Record) -> String {
 ///
 /// # Errors
 /// If the hunt cannot resume from it: the reason.
-pub(super) fn read(text: &str, identity: &Identity) -> Result<Record, String> {
-    let record = parse(text)?;
+pub(super) fn read(text: &str, identity: &Identity, guides: Option<&dyn Guides>) -> Result<Record, String> {
+    let record = parse(text, guides)?;
     // Another build may have had another default strategy, and its runs do not count anyway.
     let strategy = if record.hunt.executable == identity.executable { &record.hunt } else { identity }.strategy.clone();
     identity.difference(&Identity { strategy, ..record.hunt.clone() }).map_or(Ok(record), Err)
 }
 
 /// Reads the state file of any hunt.
-pub(super) fn parse(text: &str) -> Result<Record, String> {
+pub(super) fn parse(text: &str, guides: Option<&dyn Guides>) -> Result<Record, String> {
     let damaged = || "the file is corrupt".to_owned();
     let mut whole: Value = text.parse().map_err(|_| damaged())?;
     match whole["version"].as_u64() {
@@ -277,7 +279,8 @@ pub(super) fn parse(text: &str) -> Result<Record, String> {
     stored::hunt::upgrade(body).ok_or_else(damaged)?;
     // Going through text reuses the deserializers that are compiled for shard files.
     let record: Record = serde_json::from_str(&body.to_string()).map_err(|_| damaged())?;
-    if !record.state.is_sound(record.hunt.scenarios.len()) {
+    let can_be_planned = |plans: &_, origins: &[&Origin]| guides.is_none_or(|guides| guides.is_sound(plans, origins));
+    if !record.state.is_sound(record.hunt.scenarios.len(), &can_be_planned) {
         return Err(damaged());
     }
     Ok(record)

@@ -33,7 +33,7 @@ fn hunt_until(
     let stop = AtomicBool::new(false);
     let budget = Budget { runs, deadline: None, threads: NonZeroUsize::new(threads).unwrap(), stop: &stop };
     hunt_with(folder, scenarios, budget, Options::default(), &mut |event| {
-        if let Event::Progress(state) = event {
+        if let Event::Progress(state, _) = event {
             stop.fetch_or(enough(state), Ordering::Relaxed);
         }
     })
@@ -59,7 +59,7 @@ fn hunt_with(
 fn identify<'a>(scenarios: &'a [Scenario], strategy: &str) -> (Identity, Build<'a>) {
     (
         Identity::new(scenarios, strategy),
-        Build { scenarios, is_guided: false, executable: crate::shards::Executable::current().unwrap() },
+        Build { scenarios, is_guided: false, guides: None, executable: crate::shards::Executable::current().unwrap() },
     )
 }
 
@@ -170,7 +170,7 @@ fn a_new_failure_is_reported_once_after_its_case_and_the_state_are_saved() {
     let (mut found, mut cases) = (Vec::new(), Vec::new());
     hunt_with(&folder.0, &several(), Budget { runs: 400, ..Budget::UNLIMITED }, Options::default(), &mut |event| {
         if let Event::Found(find) = event {
-            let stored = store::parse(&fs::read_to_string(folder.0.join("hunt.json")).unwrap()).unwrap();
+            let stored = store::parse(&fs::read_to_string(folder.0.join("hunt.json")).unwrap(), None).unwrap();
             assert!(stored.state.finds.contains(find));
             found.push((find.protocol.clone(), find.kept.seed));
             cases.push(find.kept.evidence.clone());
@@ -290,7 +290,7 @@ fn another_build_begins_anew_and_judges_what_is_there_again() {
     let scenarios = expecting_and_not();
     let found = hunt_in(&folder.0, &scenarios, 64, 2);
     let path = folder.0.join("hunt.json");
-    let mut record = store::parse(&fs::read_to_string(&path).unwrap()).unwrap();
+    let mut record = store::parse(&fs::read_to_string(&path).unwrap(), None).unwrap();
     assert_eq!(record.hunt.probes.len(), 1, "a run of the one protocol");
     record.hunt.probes[0].digest += 1;
     assert_eq!(record.hunt.name(), Identity::new(&scenarios, "file").name(), "it looks into the same folder");

@@ -19,7 +19,6 @@ impl State {
     /// similar ones, but a waived failure would then hide a new one.
     pub(crate) fn separate_failures(&mut self) {
         self.separates_failures = true;
-        self.lanes.iter_mut().for_each(|lane| lane.requests.confirms_each_test = true);
     }
 }
 

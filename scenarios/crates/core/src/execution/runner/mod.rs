@@ -132,15 +132,14 @@ impl Runner<'_> {
 
     /// Makes the measurement that generated runs need. Left to the first, it cannot be cancelled.
     pub fn prepare(self, scenario: &Scenario) -> Result<(), Cancelled> {
-        if !scenario.needs_failover_time() {
-            return Ok(());
-        }
+        let generator = scenario.generator_for(scenario.strategy);
+        let Some(generator) = generator.filter(|it| it.needs_measurement(scenario)) else { return Ok(()) };
         let runtime = scenario.runtime;
         let is_booted = runtime.has_snapshots() && runtime.booted_seed(&scenario.config, Seed(0)).is_some();
         // The copy shares the result of the measurement.
         let scenario = scenario.clone();
         self.monitor(|flag| {
-            let job = move || scenario.measure_failover(&flag);
+            let job = move || generator.measure_until(&scenario, &flag);
             if is_booted { workers::run(job) } else { job() }
         })
     }

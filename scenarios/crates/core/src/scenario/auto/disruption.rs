@@ -20,25 +20,25 @@ const PREFERRED: u32 = 50;
 type Sampler<T> = fn(&mut T, &str) -> Vec<PlannedFault>;
 
 /// Samples faults without a schedule.
-pub(super) struct Disruptions<'a> {
-    pub(super) model: &'a FaultModel,
-    pub(super) rng: &'a mut Stream,
+pub struct Disruptions<'a> {
+    pub model: &'a FaultModel,
+    pub rng: &'a mut Stream,
     /// The protocol's own targets, such as its node kinds.
-    pub(super) names: Vec<&'a str>,
+    pub names: Vec<&'a str>,
     /// The number of clients.
-    pub(super) clients: usize,
+    pub clients: usize,
     /// The number of disks that may still be lost.
-    pub(super) disks: usize,
+    pub disks: usize,
     /// The fault types that the run's mode prefers.
-    pub(super) preferred: &'static [&'static str],
+    pub preferred: &'static [&'static str],
     /// Whether nodes have a next version.
-    pub(super) upgrades: bool,
-    pub(super) client_restarts: bool,
+    pub upgrades: bool,
+    pub client_restarts: bool,
 }
 
 /// Creates a fault from parameters in scenario syntax. A target may be a name that only the
 /// protocol knows.
-pub(super) fn fault(kind: &str, params: &[(&'static str, &str)]) -> PlannedFault {
+pub fn fault(kind: &str, params: &[(&'static str, &str)]) -> PlannedFault {
     let custom = |(name, text): &(&'static str, &str)| {
         let is_target = ["node", "from", "to"].contains(name) && !text.starts_with('[');
         Some((*name, is_target.then(|| CustomTarget::of_unknown_words(text))??))
@@ -56,7 +56,7 @@ pub(super) fn fault(kind: &str, params: &[(&'static str, &str)]) -> PlannedFault
 impl Disruptions<'_> {
     /// Samples one disruption of the target `node` that lasts at most `longest`. It consists of
     /// faults that are injected together, and is empty if it would exceed the fault model.
-    pub(super) fn sample(&mut self, node: &str, longest: Span) -> Vec<PlannedFault> {
+    pub fn sample(&mut self, node: &str, longest: Span) -> Vec<PlannedFault> {
         let commands = self.model.commands.len() as u32;
         // Late duplicates and limited capacity can exceed a bound on message delays.
         let may_delay = u32::from(self.model.under_way.is_none());
@@ -270,6 +270,6 @@ fn others(node: &str) -> String {
 }
 
 /// Returns whether a fault uses up one of the disks that may be lost.
-pub(super) fn loses_disk(fault: &PlannedFault) -> bool {
+pub fn loses_disk(fault: &PlannedFault) -> bool {
     matches!(fault.kind.name, "wipe" | "rot")
 }

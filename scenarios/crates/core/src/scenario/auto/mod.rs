@@ -7,21 +7,19 @@
 //!   those that must come in order, and `reactive` those that the state of the run times.
 //! - `preload` lets a few runs write much data before their faults.
 //! - `overload` replaces these in a few runs, which have a limited capacity.
-//! - `programs` replaces these for programs.
 //! - `guarantees` enables the checks that apply only under conditions.
 //!
 //! The result is an ordinary scenario that depends only on the file and the seed, so a failure
 //! replays and shrinks like any other.
 
 mod clients;
-mod disruption;
+pub mod disruption;
 mod focused;
 mod guarantees;
 mod overload;
 mod preload;
-mod programs;
 mod reactive;
-mod sample;
+pub mod sample;
 mod schedule;
 mod sequences;
 mod setup;
@@ -44,8 +42,6 @@ use preload::PRELOAD;
 use schedule::Schedule;
 
 pub use disruption::PAIRED_FAULTS;
-pub use programs::{BRANCHES, BranchPoint, OPERATOR_COMMAND, PROGRAM_MECHANISMS};
-pub use programs::{FullLimits, Load, Pack, PatternTrial, Profile, SiteAim, SiteFault, SiteTrial, Slot};
 pub(crate) use setup::smallest_cluster;
 
 /// The mechanisms that shape a run, each with the percentage of seeds that use it.
@@ -92,6 +88,9 @@ const AS_WRITTEN: u64 = 8;
 /// The most modes of one run.
 const MAX_MODES: u64 = 3;
 
+/// The mechanisms of a back end's generator. `without` accepts them in any scenario.
+pub(crate) const OF_BACKEND: [&str; 6] = ["outages", "patterns", "crash-sites", "branches", "requests", "races"];
+
 /// Mechanisms that no run uses, because hunts find as much without them. `without` accepts them.
 pub(crate) const UNUSED: [&str; 4] = ["restarts", "stale-messages", "priorities", "reelections"];
 
@@ -125,8 +124,9 @@ pub struct Freedom {
     /// The keys in the file, as `table.key`; top-level keys and tables have no prefix.
     stated: Vec<String>,
     disabled: Which,
-    /// The failover time of programs, once it is measured. All copies of a scenario share it.
-    failover: Arc<OnceLock<Option<Span>>>,
+    /// The failover time, once a [`Generator`](super::generator::Generator) has measured it. All
+    /// copies of a scenario share it.
+    pub failover: Arc<OnceLock<Option<Span>>>,
 }
 
 impl Freedom {
@@ -213,7 +213,7 @@ impl Selection {
 impl Scenario {
     /// Returns whether each run has [selected mechanisms](Scenario::selected_mechanisms).
     pub fn samples_mechanisms(&self) -> bool {
-        self.strategy == Strategy::Auto && !self.has_dense_faults()
+        self.strategy == Strategy::Auto && self.generator.is_none()
     }
 
     /// Returns the mechanisms that the `auto` strategy selects for a seed.
@@ -403,7 +403,7 @@ impl Scenario {
     }
 
     /// Adds the faults that the protocol accepts and tolerates, together with those before them.
-    fn add_tolerated(&mut self, faults: Vec<PlannedFault>) {
+    pub fn add_tolerated(&mut self, faults: Vec<PlannedFault>) {
         let all = Plan { faults: [&self.plan.faults[..], &faults].concat(), ..self.plan.clone() };
         let fits = |run: &Scenario, plan: &Plan| {
             let is_extra = |fault: &PlannedFault| fault.kind.name == "crash" && run.takes(ExtraFault::PermanentCrashes);

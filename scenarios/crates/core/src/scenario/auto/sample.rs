@@ -3,19 +3,19 @@
 use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::base::time::Span;
 
-pub(super) fn percent(rng: &mut Stream, percent: u64) -> bool {
+pub fn percent(rng: &mut Stream, percent: u64) -> bool {
     rng.below(100) < percent
 }
 
 /// Picks one of several items by weight.
-pub(super) fn weighted<T: Copy>(rng: &mut Stream, items: &[(u32, T)]) -> T {
+pub fn weighted<T: Copy>(rng: &mut Stream, items: &[(u32, T)]) -> T {
     let weights: Vec<u32> = items.iter().map(|(weight, _)| *weight).collect();
     items[rng.weighted(&weights)].1
 }
 
 /// Returns a number below 10,000. Unlike random samples, those of consecutive seeds are evenly
 /// spread, so that even a short hunt has runs of every kind. Each `purpose` has its own sequence.
-pub(super) fn stratified(seed: Seed, purpose: usize) -> u64 {
+pub fn stratified(seed: Seed, purpose: usize) -> u64 {
     // The fractional parts of the golden ratio and of the root of 3.
     const STEPS: [u64; 2] = [0x9e37_79b9_7f4a_7c15, 0xbb67_ae85_84ca_a73b];
     let fraction = seed.0.wrapping_mul(STEPS[purpose]) >> 32;
@@ -23,7 +23,7 @@ pub(super) fn stratified(seed: Seed, purpose: usize) -> u64 {
 }
 
 /// Samples a number from `low` to `high`, both included, with a roughly uniform logarithm.
-pub(super) fn log_uniform(rng: &mut Stream, low: u64, high: u64) -> u64 {
+pub fn log_uniform(rng: &mut Stream, low: u64, high: u64) -> u64 {
     if low == 0 {
         return log_uniform(rng, 1, high.saturating_add(1)) - 1;
     }
@@ -38,13 +38,13 @@ pub(super) fn log_uniform(rng: &mut Stream, low: u64, high: u64) -> u64 {
 }
 
 /// Returns this percentage of a span, rounded down to microseconds but not to zero.
-pub(super) fn scale(span: Span, percent: u64) -> Span {
+pub fn scale(span: Span, percent: u64) -> Span {
     let micros = (span.as_nanos() / 1_000).saturating_mul(percent) / 100;
     Span::nanos(micros.max(1).saturating_mul(1_000))
 }
 
 /// Samples a span between two percentages of `unit`, with a roughly uniform logarithm.
-pub(super) fn multiple(rng: &mut Stream, unit: Span, low: u64, high: u64) -> Span {
+pub fn multiple(rng: &mut Stream, unit: Span, low: u64, high: u64) -> Span {
     scale(unit, log_uniform(rng, low, high))
 }
 

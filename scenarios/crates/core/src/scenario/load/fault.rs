@@ -14,7 +14,7 @@ use shaketable_sim::result::CrashSite;
 
 use super::sections::Sections;
 use super::{Parser, span};
-use crate::runtime::keys::search::{BETWEEN_READINGS, clock_readers, has_crash_sites};
+use crate::runtime::keys::{BETWEEN_READINGS, clock_readers, has_crash_sites};
 use crate::runtime::requests::REQUEST_PREFIX;
 use crate::scenario::render::TARGET_KEYS;
 

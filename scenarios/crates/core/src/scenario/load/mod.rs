@@ -21,6 +21,7 @@ use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
 use crate::runtime::keys::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
+use crate::scenario::generator::Generator;
 use crate::stored::case_defaults;
 use crate::stored::{program_cases, program_identity};
 
@@ -60,7 +61,7 @@ pub fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario, Diagno
     let (root, implied::Included { mut files, errors, notes, variables, .. }) =
         implied::read(path, text, tables).map_err(|error| Diagnostics::new(file, text, vec![error]))?;
     tell_once(notes + program_cases::note(&root));
-    let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess };
+    let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess, generator: None };
     if parser.errors.is_empty()
         && let Some(mut scenario) = parser.scenario(path, text)
         && parser.errors.is_empty()
@@ -91,8 +92,15 @@ pub(crate) fn included_files(path: &Path, text: &str, tables: &Tables) -> Vec<Pa
 /// Reads a scenario that the program has generated, even if it is implausible, such as one with a
 /// fault after its end.
 pub(crate) fn load_unchecked(path: &Path, text: &str, tables: &Tables) -> Option<Scenario> {
-    Parser { tables, root: &raw::read(text).ok()?, errors: Vec::new(), program: None, runtime: &InProcess }
-        .scenario(path, text)
+    Parser {
+        tables,
+        root: &raw::read(text).ok()?,
+        errors: Vec::new(),
+        program: None,
+        runtime: &InProcess,
+        generator: None,
+    }
+    .scenario(path, text)
 }
 
 /// The state of the parser.
@@ -103,6 +111,7 @@ struct Parser<'a> {
     /// If the scenario runs programs: the values of `[program]`, and the name of the workload.
     program: Option<(Args, String)>,
     runtime: &'static dyn Runtime,
+    generator: Option<&'static dyn Generator>,
 }
 
 impl Parser<'_> {
@@ -163,6 +172,7 @@ impl Parser<'_> {
             doc: opening_comment(text),
             protocol,
             runtime: self.runtime,
+            generator: self.generator,
             bug,
             config: sections.config,
             unset_variables: Vec::new(),

@@ -30,9 +30,10 @@ impl Parser<'_> {
             return None;
         };
         let prepared = backend.prepare(self.root, path, text, self.tables);
-        let Prepared { protocol, args, workload, runtime } =
+        let Prepared { protocol, args, workload, runtime, generator } =
             prepared.map_err(|errors| self.errors.extend(errors)).ok()?;
         self.runtime = runtime;
+        self.generator = Some(generator);
         self.program = Some((args, workload));
         Some(protocol)
     }

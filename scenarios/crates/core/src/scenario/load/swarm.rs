@@ -4,7 +4,7 @@ use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::plan::swarm::{Swarm, Which};
 use shaketable_sim::protocol::ProtocolType;
 
-use crate::scenario::auto::{PROGRAM_MECHANISMS, UNUSED, mechanisms};
+use crate::scenario::auto::{OF_BACKEND, UNUSED, mechanisms};
 
 use super::Parser;
 
@@ -28,7 +28,7 @@ impl Parser<'_> {
             self.validate_names(names, &known, says);
         }
         if let Some(names) = raw.get("without") {
-            self.validate_names(names, &[&mechanisms()[..], &PROGRAM_MECHANISMS, &UNUSED].concat(), |given| {
+            self.validate_names(names, &[&mechanisms()[..], &OF_BACKEND, &UNUSED].concat(), |given| {
                 format!("unknown mechanism `{given}`")
             });
         }

@@ -10,8 +10,10 @@
 //! A section's title is the kind of its entries. An entry with the kind and name of an earlier
 //! declaration adds paragraphs to that declaration.
 
-/// Each file with its page in the generated reference. A file without a page only adds paragraphs.
-const FILES: &[(Option<&str>, &str)] = &[
+/// A file with its page in the generated reference. A file without a page only adds paragraphs.
+pub type TextFile = (Option<&'static str>, &'static str);
+
+const FILES: &[TextFile] = &[
     (Some("results"), include_str!("results.txt")),
     (Some("results"), include_str!("marks.txt")),
     (Some("results"), include_str!("reported.txt")),
@@ -19,14 +21,8 @@ const FILES: &[(Option<&str>, &str)] = &[
     (Some("trace"), include_str!("trace.txt")),
     (Some("reports"), include_str!("reports.txt")),
     (Some("limits"), include_str!("limits.txt")),
-    (Some("limits"), include_str!("program-limits.txt")),
     (Some("search"), include_str!("search.txt")),
-    (Some("program-search"), include_str!("program-search.txt")),
-    (Some("test-commands"), include_str!("test-commands.txt")),
-    (Some("compose"), include_str!("compose.txt")),
-    (Some("linux"), include_str!("linux.txt")),
     (None, include_str!("details.txt")),
-    (None, include_str!("program-details.txt")),
 ];
 
 /// The kind whose entries are on the page of properties, whichever file has them.
@@ -40,9 +36,13 @@ pub struct Entry {
     pub paragraphs: Vec<&'static str>,
 }
 
-pub fn entries() -> Vec<Entry> {
+/// Returns the entries of the core and of a back end.
+pub fn entries(of_backend: &[TextFile]) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
-    for &(page, file) in FILES {
+    let mut files = [FILES, of_backend].concat();
+    // Paragraphs are added after all declarations.
+    files.sort_by_key(|(page, _)| page.is_none());
+    for (page, file) in files {
         let mut kind = None;
         for line in file.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
             if let Some(title) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
@@ -62,5 +62,5 @@ pub fn entries() -> Vec<Entry> {
 
 /// Returns the signatures that have an entry.
 pub(crate) fn signatures() -> Vec<&'static str> {
-    entries().into_iter().filter(|entry| entry.kind == VIOLATION).flat_map(|entry| entry.names).collect()
+    entries(&[]).into_iter().filter(|entry| entry.kind == VIOLATION).flat_map(|entry| entry.names).collect()
 }

@@ -8,12 +8,12 @@ use std::path::Path;
 
 use shaketable_core::output::terminal::unless_closed;
 use shaketable_core::output::{destination, own_files};
-use shaketable_core::runtime::keys::MOUNTED_FILES;
 use shaketable_guest::Output;
 use shaketable_sim::base::id::ClientId;
 use shaketable_sim::param::{Args, Value};
 
 use super::{Inspect, cannot_write};
+use crate::keys::MOUNTED_FILES;
 use crate::machine::observer::Event;
 use crate::spec::redaction::Redaction;
 use crate::spec::start_date::StartDate;

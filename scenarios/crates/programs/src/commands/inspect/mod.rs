@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
 use serde_json::Value;
-use shaketable_commands::cli::number::number;
-use shaketable_commands::cli::{Format, Look, Which};
+use shaketable_commands::options::number::number;
+use shaketable_commands::options::{Format, Look, Which};
 use shaketable_core::input::selection::ComposeOptions;
 use shaketable_core::output::destination::is_stdout;
 use shaketable_core::output::terminal::{print, stderr_style, tell};

@@ -7,9 +7,9 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Command, FromArgMatches};
-use shaketable_commands::cli::Format;
-use shaketable_commands::cli::number::{number, number_in};
 use shaketable_commands::commands::hunt::{FROM_MAX, HuntArgs, OUT};
+use shaketable_commands::options::Format;
+use shaketable_commands::options::number::{number, number_in};
 use shaketable_commands::output::junit::Junit;
 use shaketable_commands::output::report_file::Report;
 use shaketable_commands::triage::Baseline;
@@ -19,12 +19,12 @@ use shaketable_core::input::selection::{ComposeOptions, Selection};
 use shaketable_core::output::atomic_file::write_anew;
 use shaketable_core::output::shell::quoted_word;
 use shaketable_core::output::terminal::{print, tell};
-use shaketable_core::runtime::keys::REPLACE_SERVICE;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::param::Value;
 use shaketable_text::Exit;
 
 use crate::compose::application_in;
+use crate::keys::REPLACE_SERVICE;
 use crate::load::container::DEFAULT_IMAGES;
 use crate::spec::template::escape;
 

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use shaketable_containers::compose::{
     Command, Condition, Exemption, Healthcheck, Mount, MountSource, Restart, RestartPolicy, Service, Spanned,
 };
-use shaketable_core::runtime::keys::{CONTAINER, MOUNTED_FILES};
 use shaketable_core::scenario::load::set_default;
 use shaketable_core::stored::numbered_members;
 use shaketable_sim::param::target::Target;
@@ -16,6 +15,7 @@ use shaketable_sim::param::{Entry, ParamError, Raw, RawKind, suggest};
 
 use super::Included;
 use super::secrets::insert_references;
+use crate::keys::{CONTAINER, MOUNTED_FILES};
 use crate::spec::template::{escape, is_name};
 
 /// Each fault class, with the exemptions that together exclude it. Disk faults need a crash, and a

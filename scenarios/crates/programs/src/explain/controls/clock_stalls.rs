@@ -5,10 +5,8 @@
 
 use std::ops::Range;
 
-use shaketable_core::runtime::keys::READY_AFTER_HEAL;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::check::CheckKind;
-use shaketable_sim::check::Violation;
+use shaketable_sim::check::{CheckKind, Violation};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
@@ -16,6 +14,7 @@ use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::spec::history::Outcome;
 
+use crate::keys::READY_AFTER_HEAL;
 use crate::spec::test_commands::operation::Commands;
 
 const STEP: &str = "clock-jump";

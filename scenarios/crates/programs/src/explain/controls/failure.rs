@@ -1,7 +1,6 @@
 //! Executes the review of a violation, and reports its verdict.
 
 use shaketable_core::runtime::cause::NeededFault;
-use shaketable_core::runtime::keys::{FILE_SYSTEM, SYNC_STARTUP};
 use shaketable_core::runtime::{Cancelled, Driver};
 use shaketable_sim::check;
 use shaketable_sim::check::Abort;
@@ -18,6 +17,7 @@ use shaketable_verdicts::controls::failure::{self, Condition, Control, Facts, Ve
 
 use super::Examination;
 use super::clock_stalls::catch_ups;
+use crate::keys::{FILE_SYSTEM, SYNC_STARTUP};
 use crate::workload::test_commands::driver;
 
 const CHANGE_ADDRESS: &str = "change-address";

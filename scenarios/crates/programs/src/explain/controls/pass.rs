@@ -2,13 +2,10 @@
 
 use shaketable_core::runtime::Cancelled;
 use shaketable_core::runtime::cause::{Cause, Detail};
-use shaketable_core::runtime::keys::NO_UNPLANNED_EXIT;
-use shaketable_core::runtime::keys::search::COMMAND_WINDOW;
 use shaketable_sim::base::rng::Delay;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check;
-use shaketable_sim::check::CheckKind;
-use shaketable_sim::check::Violation;
+use shaketable_sim::check::{CheckKind, Violation};
 use shaketable_sim::faults::Start;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::result::properties::PropertyState;
@@ -21,6 +18,8 @@ use shaketable_verdicts::controls::pass::{Control, Facts, Retest, Verdict};
 
 use super::Examination;
 use crate::explain::suite;
+use crate::keys::NO_UNPLANNED_EXIT;
+use crate::keys::search::COMMAND_WINDOW;
 use crate::machine::directions::Probe;
 use crate::machine::overtime::CONTROL_WAIT;
 use crate::machine::suite::Observed;

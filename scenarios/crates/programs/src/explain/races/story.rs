@@ -8,12 +8,12 @@ use shaketable_core::runtime::races::RaceTrial;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::text::{and_more, truncate};
 use shaketable_text::counted;
-use shaketable_text::traffic::live::names_credential;
 use shaketable_verdicts::races::{
     Changes, Control, MASK, Masks, Overlap, Race, Results, Row, State, Status, Variant, is_within,
 };
 
 use super::conflicts;
+use crate::decoders::live::names_credential;
 use crate::machine::payloads;
 use crate::machine::races::{Logged, Phase, Trial};
 use crate::spec::text::printable;

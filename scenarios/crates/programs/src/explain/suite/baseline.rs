@@ -2,7 +2,7 @@
 
 use shaketable_core::runtime::Cancelled;
 use shaketable_core::runtime::cause::subject;
-use shaketable_core::runtime::keys::search::{ONLY, test_key};
+use shaketable_core::runtime::keys::test_key;
 use shaketable_core::runtime::requests::RequestReport;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::Abort;
@@ -14,6 +14,7 @@ use shaketable_verdicts::suite::{Baseline, Message, Start, Status, Test};
 use crate::explain::controls::Examination;
 use crate::explain::races;
 use crate::explain::requests::{applications, only_rolls_back, sites};
+use crate::keys::search::ONLY;
 use crate::machine::suite::{Attempt, Observed};
 use crate::machine::traffic::RequestLog;
 

@@ -2,7 +2,6 @@
 
 use shaketable_core::runtime::Cancelled;
 use shaketable_core::runtime::cause::{Cause, SuiteCause};
-use shaketable_core::runtime::keys::search::is_under_review;
 use shaketable_core::runtime::requests::{LOSE_RESPONSE, REFUSE_REQUEST, RequestReport};
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::faults::hosted::applications::RequestSelector;
@@ -16,6 +15,7 @@ use shaketable_verdicts::trials::Observation;
 use super::finding::FailedTest;
 use super::repetition::{generalize, repeat};
 use crate::explain::controls::Examination;
+use crate::keys::search::is_under_review;
 use crate::machine::suite::{Attempt, Observed};
 use crate::machine::traffic::{Hit, RequestLog};
 

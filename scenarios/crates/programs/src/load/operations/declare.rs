@@ -1,9 +1,9 @@
 //! Declares the keys that a scenario has chosen in `[program.operations]`.
 
-use shaketable_core::runtime::keys::operations::{CONDITION, CONDITIONS, OPERATIONS, SETTINGS, STATUS, STEP};
-use shaketable_core::runtime::keys::{is_open_table, optional};
 use shaketable_sim::param::{Entry, Param, Raw, RawKind, Shape};
 
+use crate::keys::operations::{CONDITION, CONDITIONS, OPERATIONS, SETTINGS, STATUS, STEP};
+use crate::keys::{is_open_table, optional};
 use crate::spec::operations::workloads::WORKLOADS;
 use crate::spec::program::intern;
 

@@ -6,7 +6,6 @@ mod step;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shaketable_core::runtime::keys::operations::{OPERATIONS, VALUE_SIZE};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::groups::Duty;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, Value, suggest};
@@ -14,6 +13,7 @@ use shaketable_sim::plan::CLIENTS;
 
 use super::properties::items;
 use super::{Reader, setting, text};
+use crate::keys::operations::{OPERATIONS, VALUE_SIZE};
 use crate::spec::operations::workloads::{BACKUP, RESTORE, WORKLOADS, WorkloadType};
 use crate::spec::operations::{Guarantees, Templates};
 use crate::spec::program::Software;

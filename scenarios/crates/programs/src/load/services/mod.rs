@@ -6,7 +6,6 @@ mod network;
 use std::net::Ipv4Addr;
 
 use shaketable_containers::compose::PortMapping;
-use shaketable_core::runtime::keys::{CONTAINER, READY_AFTER_HEAL};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::node::groups::FAULT_CLASSES;
@@ -14,6 +13,7 @@ use shaketable_sim::param::{Args, ParamError, Raw, Value, suggest};
 
 use super::properties::items;
 use super::{Reader, entries, text};
+use crate::keys::{CONTAINER, READY_AFTER_HEAL};
 use crate::spec::program::{READY, Software};
 use crate::spec::service::{Condition, HealthCheck, NetworkMode, Restart, Service};
 use crate::spec::template::CommandLine;

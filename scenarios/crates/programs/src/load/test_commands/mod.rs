@@ -2,8 +2,6 @@
 
 pub(super) mod templates;
 
-use shaketable_core::runtime::keys::REPLACE_SERVICE;
-use shaketable_core::runtime::keys::search::{ONLY, REVIEW};
 use shaketable_core::runtime::races::{IGNORE_RACES, RACE};
 use shaketable_sim::base::id::{ClientId, NodeId};
 use shaketable_sim::base::time::Span;
@@ -12,10 +10,11 @@ use shaketable_sim::plan::script::Scripted;
 
 use super::operations::has_templates;
 use super::{Reader, entries, setting, text};
+use crate::keys::REPLACE_SERVICE;
+use crate::keys::search::{ONLY, REVIEW};
 use crate::spec::program::{Group, Program, Software};
 use crate::spec::service::Service;
-use crate::spec::test_commands::selection;
-use crate::spec::test_commands::{Kind, Start, TestCommand, Tests};
+use crate::spec::test_commands::{Kind, Start, TestCommand, Tests, selection};
 
 const CONCURRENCY: u64 = 4;
 

@@ -8,11 +8,7 @@ use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use shaketable_core::runtime::keys::operations::value_size;
-use shaketable_core::runtime::keys::search::{
-    COMMAND_WINDOW, Reseed, clock_readers, has_crash_sites, reseeds, test_key,
-};
-use shaketable_core::runtime::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
+use shaketable_core::runtime::keys::{clock_readers, has_crash_sites, test_key};
 use shaketable_core::runtime::races::RACE;
 use shaketable_core::runtime::requests::REQUEST_PREFIX;
 use shaketable_guest::{Command, DATA, FileSystem, OUTPUT, STOP_FAULTS, Tracking};
@@ -30,6 +26,9 @@ use super::history::{self, RecordedHistory};
 use super::io::Action;
 use super::races::Script;
 use super::{inputs, observer};
+use crate::keys::operations::value_size;
+use crate::keys::search::{COMMAND_WINDOW, Reseed, reseeds};
+use crate::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
 use crate::spec::consensus::MEMBER;
 use crate::spec::program::{Program, Software, intern};
 use crate::spec::service::Condition;

@@ -11,17 +11,16 @@ mod waits;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shaketable_core::runtime::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use shaketable_guest::{Crash, Job};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::check::CheckKind;
-use shaketable_sim::check::{Indecision, Verdict, Violation};
+use shaketable_sim::check::{CheckKind, Indecision, Verdict, Violation};
 use shaketable_sim::node::hosted::FinalState;
 use shaketable_sim::result::Symptom;
 use shaketable_text::story;
 
 use super::host::{Host, Hosts};
+use crate::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use crate::spec::text::printable;
 use errors::ServiceErrors;
 use tails::Tails;

@@ -2,7 +2,6 @@
 
 use std::rc::Rc;
 
-use shaketable_core::runtime::keys::NO_UNPLANNED_EXIT;
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::facts::Role;
@@ -12,6 +11,7 @@ use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 use super::Guest;
 use super::dependencies::Activity;
 use super::health::{Checking, Health};
+use crate::keys::NO_UNPLANNED_EXIT;
 use crate::machine::io::{Action, Io};
 use crate::machine::log::Log;
 use crate::machine::overtime::Failure;

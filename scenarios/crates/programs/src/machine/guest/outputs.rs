@@ -1,6 +1,6 @@
 //! Runs a machine for one slice, and handles its outputs.
 
-use shaketable_core::runtime::keys::search::BETWEEN_READINGS;
+use shaketable_core::runtime::keys::BETWEEN_READINGS;
 use shaketable_guest::{Output, Packet, Probe};
 use shaketable_sim::facts::Milestone;
 use shaketable_sim::node::hosted::ProgramEvent;

@@ -7,10 +7,10 @@ use shaketable_guest::{Flow, Packet};
 use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_text::traffic::live::{Decoded, names_credential};
 
 use super::Segment;
 use super::recording::Server;
+use crate::decoders::live::{Decoded, names_credential};
 use crate::machine::io::Action;
 use crate::machine::traffic::{statement, without_literals};
 
@@ -225,9 +225,8 @@ impl Gate {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_text::traffic::live::LiveDecoder;
-
     use super::*;
+    use crate::decoders::live::LiveDecoder;
     use crate::testing::statements::statement_of;
 
     /// Each word has a connection, a [`statement_of`], and flags: `+` during the hold, `!`

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use shaketable_text::traffic::live::{Decoded, LiveDecoder, names_credential};
-
 use super::kinds::{self, Class, Classifier};
+use crate::decoders::live::{Decoded, LiveDecoder, names_credential};
 
 /// Marks the ids of exchanges, so that they differ from those of the decoder.
 pub(super) const EXCHANGE_ID: u64 = 1 << 63;

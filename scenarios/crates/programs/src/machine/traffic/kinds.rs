@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use std::mem::take;
 
 use shaketable_sim::base::digest::digest_of;
-use shaketable_text::traffic::live::{Decoded, Sql};
 
 use super::Effect;
 use super::sql::{self, has_value};
+use crate::decoders::live::{Decoded, Sql};
 pub(crate) use shaketable_core::runtime::requests::EXCHANGE;
 
 /// The commands of Redis that read, or that only change their connection.

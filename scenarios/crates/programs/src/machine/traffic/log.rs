@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use shaketable_core::runtime::requests::{RequestShape, RequestSite};
 use shaketable_sim::base::digest::digest_of;
 use shaketable_sim::base::id::NodeId;
-use shaketable_text::traffic::live::Decoded;
 
 use super::Effect;
 use super::conversation::EXCHANGE_ID;
 use super::kinds::Class;
 use super::write_counts::{Sent, WriteCounts};
+use crate::decoders::live::Decoded;
 
 /// Bounds the memory of a run whose kinds of requests contain values.
 const MAX_WRITES: usize = 20_000;

@@ -1,8 +1,7 @@
 //! Names an SQL statement, and reads its effect from its text and from the server's answer.
 
-use shaketable_text::traffic::live::Sql;
-
 use super::Effect;
+use crate::decoders::live::Sql;
 
 /// The statements of PostgreSQL, and the messages of its handshake, that change no data.
 #[rustfmt::skip]

@@ -4,10 +4,10 @@
 use std::mem::replace;
 
 use shaketable_core::runtime::races::{ANY_TABLE, Statement};
-use shaketable_text::traffic::live::Decoded;
 
 use super::kinds::Class;
 use super::{Effect, sql};
+use crate::decoders::live::Decoded;
 
 /// The words that end a list of tables.
 const CLAUSES: &[&str] = &[";", "conflict", "for", "group", "order", "returning", "select", "set", "where", "window"];

@@ -76,10 +76,9 @@ impl WriteCounts {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_text::traffic::live::Decoded;
-
     use super::super::kinds::Classifier;
     use super::*;
+    use crate::decoders::live::Decoded;
 
     /// Counts the commands of Redis in a test. `lost` marks the one whose response is lost,
     /// `rejected` an error, and `service` another caller.

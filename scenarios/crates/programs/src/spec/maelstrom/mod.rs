@@ -3,12 +3,12 @@
 pub(crate) mod cluster;
 pub(crate) mod topology;
 
-use shaketable_core::runtime::keys::{MAELSTROM, MAELSTROM_KEYS};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::Ppm;
 use shaketable_sim::param::{Args, ParamError, Raw, Value};
 use shaketable_sim::plan::Plan;
 
+use crate::keys::{MAELSTROM, MAELSTROM_KEYS};
 use cluster::Cluster;
 use topology::Topology;
 

@@ -37,9 +37,8 @@ impl Topology {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_core::runtime::keys::TOPOLOGIES;
-
     use super::*;
+    use crate::keys::TOPOLOGIES;
 
     fn links(name: &str, nodes: usize) -> String {
         let of = |node| Topology::named(name).neighbors(node, nodes).map(|other| other.to_string()).collect();

@@ -5,9 +5,11 @@
 
 use std::path::Path;
 
-use shaketable_core::runtime::keys::search::{ONLY, test_key};
+use shaketable_core::runtime::keys::test_key;
 use shaketable_sim::param::{Args, Value};
 use shaketable_verdicts::suite::Test;
+
+use crate::keys::search::ONLY;
 
 /// The ways to select a test.
 #[derive(Clone, Copy)]

@@ -3,19 +3,18 @@
 #[cfg(test)]
 pub(super) mod testing;
 
-use shaketable_core::runtime::keys::NOTHING_CHECKED;
 use shaketable_sim::base::text::first_chars;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::check::CheckKind;
-use shaketable_sim::check::PropertyClass;
 use shaketable_sim::check::invariant::{Property, Selection};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Isolation;
-use shaketable_sim::check::{Verdict, Violation};
+use shaketable_sim::check::{CheckKind, PropertyClass, Verdict, Violation};
 use shaketable_sim::node::hosted::final_reads_start;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::history::{Operation, Outcome};
+
+use crate::keys::NOTHING_CHECKED;
 
 /// Maximum number of characters that a story shows of a result.
 const MAX_SHOWN: usize = 80;

@@ -13,7 +13,7 @@ use crate::spec::maelstrom::Options;
 use crate::workload::checking::{Checked, require, result, violated};
 
 pub(super) const AVAILABILITY: Property = Property {
-    name: shaketable_core::runtime::keys::AVAILABILITY,
+    name: crate::keys::AVAILABILITY,
     doc: "the required fraction of the operations succeeds, even during faults",
 };
 

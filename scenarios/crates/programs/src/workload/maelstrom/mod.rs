@@ -23,7 +23,7 @@ mod workloads;
 
 use std::sync::Arc;
 
-use shaketable_core::runtime::keys::WorkloadEntry;
+use shaketable_core::scenario::backend::WorkloadEntry;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::check::Verdict;
 use shaketable_sim::check::invariant::Property;

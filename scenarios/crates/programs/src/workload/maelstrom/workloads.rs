@@ -307,13 +307,13 @@ fn registers(history: &History<Maelstrom>) -> BTreeSet<Key> {
 
 #[cfg(test)]
 mod tests {
-    use shaketable_core::runtime::keys::{MAELSTROM, MAELSTROM_KEYS};
     use shaketable_sim::base::id::ClientId;
     use shaketable_sim::base::rng::Seed;
     use shaketable_sim::param::Value;
 
     use super::super::checks::testing::{at, history, rules};
     use super::*;
+    use crate::keys::{MAELSTROM, MAELSTROM_KEYS};
 
     fn hosted(kind: Kind, scripted: bool) -> Hosted {
         let program = Args::new(vec![(MAELSTROM, Value::Table(Args::defaults(MAELSTROM_KEYS)))]);

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
-use shaketable_core::runtime::keys::WorkloadEntry;
+use shaketable_core::scenario::backend::WorkloadEntry;
 use shaketable_histories::models;
 use shaketable_sim::base::id::{Key, OpId};
 use shaketable_sim::base::rng::Stream;

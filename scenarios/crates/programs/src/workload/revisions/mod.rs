@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shaketable_core::runtime::keys::WorkloadEntry;
+use shaketable_core::scenario::backend::WorkloadEntry;
 use shaketable_sim::base::id::{Key, OpId};
 use shaketable_sim::base::rng::Stream;
 use shaketable_sim::base::time::Instant;

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use shaketable_core::runtime::keys::search::COMMAND_WINDOW;
 use shaketable_sim::base::id::ClientId;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Ppm, Span};
@@ -13,6 +12,7 @@ use shaketable_sim::plan::workload::hosted::{CommandSchedule, CommandStep, Comma
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::spec::history::{History, Operation, Outcome};
 
+use crate::keys::search::COMMAND_WINDOW;
 use crate::machine::directions::Probe;
 use crate::spec::program::Program;
 use crate::spec::test_commands::operation::{Commands, Ending, Start};
