@@ -39,7 +39,8 @@ def main() -> None:
     if names := rebuilt(args.first, args.second, Path.cwd()):
         sys.exit(
             f"`cargo {args.second}` compiles these libraries again: {', '.join(names)}\n"
-            "find the differing feature with `cargo tree -e features -i NAME`, and enable it in scenarios/crates/core/Cargo.toml"
+            "find the differing feature with `cargo tree -e features -i NAME`, "
+            "and enable it in scenarios/crates/core/Cargo.toml"
         )
     print(f"`cargo {args.second}` reuses every library of `cargo {args.first}`")
 

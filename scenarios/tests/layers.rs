@@ -68,6 +68,7 @@ const PROGRAM_LAYERS: &[&str] = &[
     "decoders",
     "load",
     "spec",
+    "faults",
     "keys",
 ];
 
@@ -177,6 +178,29 @@ fn the_judge_knows_no_engine_and_no_protocol() {
         let has_word = |word| text.split(|letter: char| !letter.is_alphanumeric()).any(|found| found == word);
         assert!(!has_word("Core"), "{} names the engine", file.display());
         assert!(!text.contains("N: Node") && !text.contains("&mut Cluster"), "{} reaches a node", file.display());
+    }
+}
+
+/// Returns the lines that mention programs. The description of a key is a part of the manual, and may.
+fn mentions_of_programs(text: &str) -> Vec<&str> {
+    let mut is_description = false;
+    let mut mentions = Vec::new();
+    for line in text.lines() {
+        is_description |= line.contains("doc: \"");
+        let lower = line.to_lowercase();
+        if !is_description && ["program", "container", "compose", "docker"].iter().any(|word| lower.contains(word)) {
+            mentions.push(line);
+        }
+        is_description &= line.ends_with('\\');
+    }
+    mentions
+}
+
+#[test]
+fn the_simulator_knows_no_programs() {
+    assert_eq!(mentions_of_programs("doc: \"for \\\n programs\",\nfn is_program() {}"), ["fn is_program() {}"]);
+    for (file, text) in files_of(&SIMULATOR) {
+        assert_eq!(mentions_of_programs(&text), [""; 0], "{}", file.display());
     }
 }
 

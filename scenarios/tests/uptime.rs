@@ -126,7 +126,7 @@ fn a_quorum_with_useless_disks_links_or_processors_is_downtime_for_any_clients()
 fn a_client_that_gives_up_just_before_the_heal_asks_again() {
     for protocol in ["dynamo", "ring", "raft"] {
         let scenario = format!(
-            "protocol = '{protocol}'\nduration = '6s'\nseeds = '0..8'\nexpect.bounds = ['p99 <= 30s', 'max-outage <= 30s']\n\
+            "protocol = '{protocol}'\nduration = '6s'\nseeds = '0..8'\nexpect.bounds = ['p99 <= 30s', 'outage <= 30s']\n\
              fault = [{{ pause = {{ node = 'all', at = '5s', for = '4s' }} }}]"
         );
         let (code, report) = run("idle-at-heal", &scenario, &[]);
@@ -150,7 +150,7 @@ fn an_outage_that_outlasts_the_load_lasts_until_the_clients_give_up() {
 
 #[test]
 fn a_slow_service_is_not_down_for_impatient_clients() {
-    let scenario = "protocol = 'mapreduce'\nduration = '6s'\nseeds = '0..1'\nclients.timeout = '50ms'";
+    let scenario = "protocol = 'mapreduce'\nduration = '6s'\nseeds = '0..3'\nclients.timeout = '50ms'";
     let uptime = uptime("impatient", scenario);
     assert!(uptime > 99.0, "{uptime}");
 }

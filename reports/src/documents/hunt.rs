@@ -1,7 +1,7 @@
 //! The full report of `hunt`.
 
 use shaketable_sim::base::sort::CompactSort;
-use shaketable_text::program::without_settings;
+use shaketable_text::invocation::without_settings;
 use shaketable_text::results::hunt::{Canary, Hunted, HuntedScenario};
 use shaketable_text::results::triage::Triage;
 use shaketable_text::text::hunt::{finding_block, runs, sentence, unusable_runs};

@@ -49,7 +49,7 @@ impl Log {
             lines: kept.iter().map(|(_, line)| without_prefix(line)).collect(),
             omitted_before: range.start,
             omitted_after: all.len() - range.end,
-            has_gaps: recording.omitted.count > 0 && recording.about.protocol != "program",
+            has_gaps: recording.omitted.count > 0 && !recording.about.is_hosted(),
         }
     }
 

@@ -26,11 +26,14 @@
 //!   and `lanes()` draws operations. `causal_slice()` explains the events that led to a violation.
 //! - The crate `shaketable-reports` writes pages, documents, JUnit files and exports.
 
+// The crate is internal, and `make doc` includes its private items.
+#![allow(rustdoc::private_intra_doc_links)]
 #![allow(missing_docs, reason = "some items are public only because another internal crate uses them")]
 
 pub mod cause;
 pub mod collect;
-pub mod program;
+pub mod hosted;
+pub mod invocation;
 pub mod recording;
 pub mod results;
 #[cfg(test)]
@@ -43,7 +46,7 @@ pub mod traffic;
 pub use shaketable_verdicts::result::Exit;
 
 pub use cause::{explanation_json, suspects_json};
-pub use program::{call_program, command, limit_width, line_width};
+pub use invocation::{command, limit_width, line_width, set_command_prefix};
 pub use results::blame::{Blamed, Onset, Point, Turn, blamed_json};
 pub use results::check::{
     Act, Anomaly, Checked, Clash, Contradiction, Exclusion, Finding, Findings, Judgeable, Judged, Origin,

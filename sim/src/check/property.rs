@@ -29,13 +29,13 @@ pub enum CheckKind {
     Panic,
     /// Every handler returns.
     Runaway,
-    /// The assertions of programs.
+    /// The assertions of hosted nodes.
     Assertion,
-    /// The log patterns of programs.
+    /// The log patterns of hosted nodes.
     Log,
-    /// The test commands of programs.
+    /// The test commands of hosted nodes.
     Command,
-    /// The histories that programs record.
+    /// The histories that hosted nodes record.
     History,
     /// Concurrent requests act as if they ran one after the other.
     Race,
@@ -95,7 +95,7 @@ pub enum PropertyClass {
     Liveness,
     /// An invariant must come to hold after the heal.
     Recovery,
-    /// The final reads of programs must agree. Unlike a comparison of states, they include the
+    /// The final reads of hosted nodes must agree. Unlike a comparison of states, they include the
     /// nodes that a permanent fault has cut off.
     FinalReads,
     /// The events of `sequence` in `[expect]` must occur.

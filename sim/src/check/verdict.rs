@@ -57,7 +57,7 @@ pub struct Indecision {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Abort {
-    /// A program needs an unsupported feature, or its scenario is misconfigured.
+    /// A hosted node needs an unsupported feature, or its scenario is misconfigured.
     CannotSimulate,
     /// The run exceeded `memory-mib` or the process's memory limit.
     OutOfMemory,

@@ -12,7 +12,7 @@ pub struct Milestone {
     pub doc: &'static str,
 }
 
-/// A place in a program at which a crash is most likely to expose a bug.
+/// A place in a hosted node's code at which a crash is most likely to expose a bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs)] // The milestones describe them.
 pub enum CrashPoint {

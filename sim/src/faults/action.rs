@@ -101,35 +101,35 @@ pub enum Action {
         /// By how much, in parts per million; negative if slow.
         rate: i32,
     },
-    /// Stop the processes of these programs. They start again when the fault ends.
+    /// Stop the processes of these hosted nodes. They start again when the fault ends.
     Stop {
         /// The nodes.
         nodes: Vec<NodeId>,
         /// How they are stopped.
         control: Control,
     },
-    /// Run an operator command beside these programs, once.
+    /// Run an operator command on these hosted nodes, once.
     Exec {
         /// The nodes.
         nodes: Vec<NodeId>,
         /// The name of the command.
         command: String,
     },
-    /// Stall threads of these programs, until the fault ends.
+    /// Stall threads of these hosted nodes, until the fault ends.
     Preempt {
         /// The nodes.
         nodes: Vec<NodeId>,
         /// Where and for how long.
         how: Box<Preemption>,
     },
-    /// Disturb the connections, the names or the processes of these programs.
+    /// Disturb the connections, the names or the processes of these hosted nodes.
     Application {
         /// The nodes.
         nodes: Vec<NodeId>,
         /// The disturbance.
         how: Box<ApplicationFault>,
     },
-    /// Let the clients of programs only read, until the fault ends.
+    /// Let the clients of hosted nodes only read, until the fault ends.
     ReadBack,
     /// Multiply the rate of an open loop, until the fault ends.
     Burst {

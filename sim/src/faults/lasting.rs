@@ -9,7 +9,8 @@ fn is_delay(action: &Action) -> bool {
 }
 
 impl InjectedFault {
-    /// Returns whether it is a delay for the whole run. For programs, the earliest time is 1 ns.
+    /// Returns whether it is a delay for the whole run. For hosted nodes, the earliest time is
+    /// 1 ns.
     pub(crate) fn is_environment(&self, action: &Action) -> bool {
         is_delay(action) && self.permanent && self.lasts_throughout()
     }
@@ -20,8 +21,8 @@ impl InjectedFault {
         (is_delay(action) || is_limit) && self.lasts_throughout()
     }
 
-    /// Returns whether programs must recover while it is in force. New connections work after a
-    /// permanent drop, and its purpose is to find the programs that never open one.
+    /// Returns whether hosted nodes must recover while it is in force. New connections work after a
+    /// permanent drop, and its purpose is to find the nodes that never open one.
     pub(crate) fn demands_recovery(&self, action: &Action) -> bool {
         self.permanent && action.disturbance() == Some(Disturbance::DropConnection)
     }

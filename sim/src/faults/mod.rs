@@ -41,7 +41,7 @@ pub mod trigger;
 
 pub use action::Action;
 pub use kinds::FAULTS;
-pub use settle::{ends, links, nodes, settle_node, whom};
+pub use settle::{MAX_DOWN, ends, links, nodes, settle, settle_node, settle_within_budget, whom};
 use trigger::{ON_MESSAGE, Trigger, WHEN};
 
 /// A kind of fault. Its `Debug` text is its name, because the addresses of its functions differ

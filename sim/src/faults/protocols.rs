@@ -1,4 +1,4 @@
-//! The faults that need the messages or the clients of a protocol, so that programs lack them.
+//! The faults that need the messages or the clients of a protocol, so that hosted nodes lack them.
 //!
 //! They are not in [`FAULTS`](super::FAULTS), because users' own faults may have the same names.
 //!

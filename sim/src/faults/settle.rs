@@ -64,7 +64,7 @@ pub(super) const fn switch(name: &'static str, doc: &'static str) -> Param {
 }
 
 /// The number of nodes that may be out of order at once.
-pub(super) const MAX_DOWN: Param = Param {
+pub const MAX_DOWN: Param = Param {
     name: "max-down",
     shape: Shape::Choice(&[
         (
@@ -79,12 +79,7 @@ pub(super) const MAX_DOWN: Param = Param {
 };
 
 /// Resolves one target. Returns `None` if nothing matches.
-pub(super) fn settle(
-    args: &mut Args,
-    name: &'static str,
-    view: &ClusterView<'_>,
-    rng: &mut Stream,
-) -> Option<Vec<Endpoint>> {
+pub fn settle(args: &mut Args, name: &'static str, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Vec<Endpoint>> {
     let ends = args.target(name).resolve(view, rng);
     if ends.is_empty() {
         return None;
@@ -110,7 +105,7 @@ pub fn settle_node(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Opt
 
 /// Resolves the target `node`, as [`settle_node`] does. Returns `None` if more nodes than
 /// [`MAX_DOWN`] allows would be out of order.
-pub(super) fn settle_within_budget(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
+pub fn settle_within_budget(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
     let mut args = settle_node(args, view, rng)?;
     if args.choice("max-down") == "minority" {
         let mut out = nodes(&args);

@@ -1,6 +1,6 @@
 //! The final reads. Once the workload has stopped, the simulator's own client reads every written
 //! key and drains every queue, so that the check of the history notices a lost write. At a level
-//! with sessions, and for programs, the last writer of a key reads it instead.
+//! with sessions, and for hosted nodes, the last writer of a key reads it instead.
 //!
 //! Reads that fail are repeated in rounds, until no operation has succeeded for the recovery bound.
 //! At the level `eventual`, so are those that lack a write.
@@ -22,7 +22,7 @@ use crate::result::table::Finding;
 
 #[derive(Clone, Default)]
 pub(super) struct Audit {
-    /// The simulator's own client, once the reads have begun. Programs have none.
+    /// The simulator's own client, once the reads have begun. Hosted nodes have none.
     auditor: Option<ClientId>,
     since: Option<Instant>,
     until: Option<Instant>,
@@ -49,7 +49,7 @@ impl Audit {
     /// Begins the reads, if some check needs them.
     pub(super) fn begin(&mut self, cluster: &Cluster<'_>, scope: &Scope) {
         self.rotates = lost_writes::is_checked(cluster.plan);
-        self.auditor = cluster.programs.is_none().then(|| cluster.plan.clients.auditor());
+        self.auditor = cluster.hosted.is_none().then(|| cluster.plan.clients.auditor());
         let is_needed = if self.rotates {
             lost_writes::obstacle(cluster, scope).is_none()
         } else {
@@ -109,7 +109,7 @@ impl Audit {
             // A read that lacks a write has succeeded, and is no progress.
             let last = if self.rotates { first + allowed } else { stalled };
             self.is_last_round = now >= last;
-            // A read that lacks a write ends at once, and so may the failed read of a program.
+            // A read that lacks a write ends at once, and so may the failed read of a hosted node.
             if self.rotates || self.auditor.is_none() {
                 self.next_round = last.min(now + now.since(first).max(STEP));
             }

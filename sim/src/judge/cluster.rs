@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::excuses::FaultLog;
-use super::interfaces::{ClientState, DataState, Declarations, History, InForce, NodeState, Programs, State, Traits};
+use super::interfaces::{
+    ClientState, DataState, Declarations, History, HostedNodes, InForce, NodeState, State, Traits,
+};
 use crate::base::id::{ClientId, Endpoint, NodeId, OpId};
 use crate::base::time::{Instant, Span};
 use crate::check::invariant::Now;
@@ -42,15 +44,15 @@ pub(crate) struct Cluster<'c> {
     pub(crate) history: &'c dyn History,
     /// `None` while a node runs a handler, and after a panic.
     pub(crate) declarations: Option<&'c dyn Declarations>,
-    /// `None` unless the nodes are programs.
-    pub(crate) programs: Option<&'c dyn Programs>,
+    /// `None` unless the nodes are hosted.
+    pub(crate) hosted: Option<&'c dyn HostedNodes>,
 }
 
 /// A replicated log. Epochs, leaders and indexes are comparable only among its nodes.
 ///
-/// All groups of programs inherit the log patterns, but the replicas and each group of coordinators
-/// have separate logs. A single node replicates nothing, so the coordinators that are declared one
-/// by one, as the services of a Compose file are, share one log.
+/// All groups of hosted nodes inherit the log patterns, but the replicas and each group of
+/// coordinators have separate logs. A single node replicates nothing, so the coordinators that are
+/// declared one by one share one log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum LogId {
     Replicas,
@@ -102,11 +104,11 @@ impl<'c> Cluster<'c> {
     }
 
     pub(super) fn hosting(&self) -> Option<&'c Hosting> {
-        self.programs.map(Programs::hosting)
+        self.hosted.map(HostedNodes::hosting)
     }
 
     pub(super) fn has_test_commands(&self) -> bool {
-        self.programs.is_some_and(Programs::has_test_commands)
+        self.hosted.is_some_and(HostedNodes::has_test_commands)
     }
 
     /// Returns whether a cluster that does not serve its clients violates liveness.
@@ -137,15 +139,15 @@ impl<'c> Cluster<'c> {
         self.protocol_timeout().times(STARTUP_TIMEOUTS)
     }
 
-    /// Returns when the clients of programs start to read back all data, if they do.
+    /// Returns when the clients of hosted nodes start to read back all data, if they do.
     pub(super) fn final_reads_start(&self) -> Option<Instant> {
-        let programs = self.programs?;
-        self.history.has_final_reads().then(|| programs.reads_start())
+        let hosted = self.hosted?;
+        self.history.has_final_reads().then(|| hosted.reads_start())
     }
 
     /// Returns the longest wait after the heal.
     pub(crate) fn recovery_bound(&self) -> Span {
-        self.plan.recovery_bound(self.programs.is_some()).unwrap_or_default()
+        self.plan.recovery_bound(self.hosted.is_some()).unwrap_or_default()
     }
 
     /// Returns whether that bound is longer than the planned time after the heal.
@@ -218,7 +220,7 @@ impl<'c> Cluster<'c> {
     }
 
     pub(super) fn log_of(&self, node: NodeId) -> LogId {
-        let kinds = if self.programs.is_some() { self.kinds } else { &[] };
+        let kinds = if self.hosted.is_some() { self.kinds } else { &[] };
         match kinds.iter().position(|kind| kind.duty == Duty::Up && kind.members.contains(&node)) {
             Some(group) if kinds[group].members.len() > 1 => LogId::Coordinators(group),
             Some(_) => LogId::SingleCoordinators,

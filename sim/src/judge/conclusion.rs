@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::excuses::{self, Excuse};
-use super::{Checks, Cluster, Judge, convergence, invariants, programs, rules};
+use super::{Checks, Cluster, Judge, convergence, hosted, invariants, rules};
 use crate::base::id::{Endpoint, NodeId};
 use crate::check::{CheckKind, PropertyId, Verdict, Violation};
 use crate::plan::Plan;
@@ -91,6 +91,6 @@ impl Judge {
         asker: Endpoint,
         changing: &BTreeSet<NodeId>,
     ) -> Option<BTreeSet<NodeId>> {
-        Some(programs::select_nodes(cluster, &mut self.checks.recovery.as_mut()?.scope, asker, changing))
+        Some(hosted::select_nodes(cluster, &mut self.checks.recovery.as_mut()?.scope, asker, changing))
     }
 }

@@ -64,11 +64,11 @@ pub(super) fn nodes(cluster: &Cluster<'_>) -> Option<String> {
 
 fn node_state(cluster: &Cluster<'_>, node: NodeId) -> String {
     let NodeState { is_up, is_paused, is_stopped, observation: seen, .. } = cluster.node(node);
-    let is_program = cluster.programs.is_some();
+    let is_hosted = cluster.hosted.is_some();
     if !is_up || is_stopped {
         return "down".to_owned();
     }
-    if is_program && is_plain(seen) {
+    if is_hosted && is_plain(seen) {
         return if is_paused { "paused" } else { "up" }.to_owned();
     }
     let leader = match (seen.role, seen.leader) {
@@ -76,8 +76,8 @@ fn node_state(cluster: &Cluster<'_>, node: NodeId) -> String {
         _ => String::new(),
     };
     let pause = if is_paused { " (paused)" } else { "" };
-    // A program's log reports at most its role and its epoch.
-    let numbers = match (is_program, seen.epoch) {
+    // A hosted node's log reports at most its role and its epoch.
+    let numbers = match (is_hosted, seen.epoch) {
         (true, 0) => String::new(),
         (true, epoch) => format!(", epoch {epoch}"),
         (false, epoch) => format!(", {} {epoch}, commit {}", cluster.traits.epoch_name, seen.commit),

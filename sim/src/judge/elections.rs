@@ -1,4 +1,4 @@
-//! Checks the leaders that nodes report, whether they are Rust code or programs: there is one for
+//! Checks the leaders that nodes report, whether they are Rust code or hosted: there is one for
 //! each epoch, and a cluster without faults keeps its leader.
 //!
 //! A leader that resigns repeatedly still serves every client eventually, so the other liveness
@@ -70,11 +70,11 @@ impl Elections {
         }
     }
 
-    /// Checks an election that [`observe`](crate::node::Node::observe) has shown. Programs report
-    /// theirs as events, because their observed epoch is not always the one in the log line.
+    /// Checks an election that [`observe`](crate::node::Node::observe) has shown. Hosted nodes
+    /// report theirs as events, because their observed epoch is not always the one in the log line.
     pub(super) fn check_observed(&mut self, cluster: &Cluster<'_>, node: NodeId, epoch: u64) -> Vec<Finding> {
         // Epoch 0 is the default of a node that reports none.
-        if cluster.programs.is_some() || epoch == 0 {
+        if cluster.hosted.is_some() || epoch == 0 {
             return Vec::new();
         }
         // A crate may allow several leaders in a term. Its adapter then stores finer terms.
@@ -181,7 +181,7 @@ impl Elections {
             let reason = format!("two nodes have been leaders of the same {}", traits.epoch_name);
             remarks.push(Remark::new(RemarkClass::Review, "two-leaders", &reason, remedy));
         }
-        let is_users_own = cluster.programs.is_none() && !traits.is_built_in && !traits.is_adapter;
+        let is_users_own = cluster.hosted.is_none() && !traits.is_built_in && !traits.is_adapter;
         if is_passing && is_users_own && self.has_enforced {
             let reason = "invariant/election-safety, because the nodes report leaders and epochs";
             remarks.push(Remark::new(RemarkClass::Checked, "reported-leaders", reason, ""));

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use super::excuses::FaultLog;
+use super::hosted::AppliedIndexes;
 use super::membership::VotersOfKeys;
-use super::programs::AppliedIndexes;
 use super::rules::Rules;
 use super::*;
 use crate::base::id::OpId;
@@ -153,7 +153,7 @@ impl Fake {
             state: self,
             history: self,
             declarations: Some(self),
-            programs: self.hosting.is_some().then_some(self),
+            hosted: self.hosting.is_some().then_some(self),
         }
     }
 
@@ -411,7 +411,7 @@ impl History for Fake {
     }
 }
 
-impl Programs for Fake {
+impl HostedNodes for Fake {
     fn hosting(&self) -> &Hosting {
         self.hosting.as_ref().unwrap()
     }

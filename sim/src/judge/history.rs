@@ -77,7 +77,7 @@ fn properties(cluster: &Cluster<'_>, is_of_workload: bool) -> Vec<PropertyId> {
     }
     match plan.consistency_property() {
         // The replicas of other protocols are compared directly.
-        Some(EVENTUAL) if cluster.programs.is_none() => {}
+        Some(EVENTUAL) if cluster.hosted.is_none() => {}
         Some(name) => properties.push(PropertyId { check: CheckKind::Consistency, name: name.to_owned().into() }),
         // The operations only start the commands.
         None if cluster.has_test_commands() => {}

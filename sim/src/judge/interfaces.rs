@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
+use super::hosted::AppliedIndexes;
 use super::membership::VotersOfKeys;
-use super::programs::AppliedIndexes;
 use super::rules::Rules;
 use crate::base::id::{ClientId, Key, NodeId, OpId, RequestId};
 use crate::base::sorted::Set;
@@ -62,9 +62,9 @@ impl Traits {
 pub(crate) struct NodeState {
     /// Whether its process runs.
     pub(crate) is_up: bool,
-    /// Whether a fault pauses it or stops its program.
+    /// Whether a fault pauses it or stops its processes.
     pub(crate) is_paused: bool,
-    /// Whether a fault stops its program, while its machine runs.
+    /// Whether a fault stops its processes, while its machine runs.
     pub(crate) is_stopped: bool,
     /// Whether a membership change has removed it, whatever its role.
     pub(crate) is_removed: bool,
@@ -254,9 +254,9 @@ pub(crate) trait History {
     /// Returns the reads of the written keys, unless they were invoked from this time on and have
     /// succeeded.
     fn unread(&self, since: Instant) -> Unread;
-    /// Returns whether the workload of programs has its own final reads.
+    /// Returns whether the workload of hosted nodes has its own final reads.
     fn has_final_reads(&self) -> bool;
-    /// Returns whether the clients of programs can send those of [`History::unread`].
+    /// Returns whether the clients of hosted nodes can send those of [`History::unread`].
     fn reads_after_scripts(&self) -> bool;
     /// Returns the number of final reads that are missing, apart from those for nodes that are not
     /// `included`. `None` if the workload has none.
@@ -273,8 +273,8 @@ impl dyn History + '_ {
     }
 }
 
-/// What only a cluster of programs has.
-pub(crate) trait Programs {
+/// What only a hosted cluster has.
+pub(crate) trait HostedNodes {
     fn hosting(&self) -> &Hosting;
     fn indexes(&self) -> &AppliedIndexes;
     /// Returns when the latest final reads start, if the workload has any.

@@ -40,14 +40,14 @@ pub(super) fn obstacle(cluster: &Cluster<'_>, scope: &Scope) -> Option<&'static 
     }
 }
 
-/// Compares the writes with the reads at rest. `audit` is their period, unless programs have their
-/// own.
+/// Compares the writes with the reads at rest. `audit` is their period, unless hosted nodes have
+/// their own.
 pub(super) fn find(cluster: &Cluster<'_>, audit: Option<Range<Instant>>) -> Report {
     let plan = cluster.plan;
     let (period, delay) = match (audit, cluster.final_reads_start(), plan.heal) {
         (Some(period), ..) => (period, Span::ZERO),
         (None, Some(since), _) => (since..Instant::MAX, Span::ZERO),
-        // The script of a program has its own reads.
+        // The script of a hosted node has its own reads.
         (None, None, Some(heal)) => (heal.at + heal.within..Instant::MAX, heal.within),
         (None, None, None) => (Instant::MAX..Instant::MAX, Span::ZERO),
     };
@@ -68,11 +68,11 @@ pub(super) fn result(cluster: &Cluster<'_>, scope: &Scope, audit: Option<Range<I
     if let Some(why) = obstacle(cluster, scope) {
         return open(why);
     }
-    let has_read_all = cluster.programs.is_some() || audit.as_ref().is_some_and(|period| period.end < Instant::MAX);
+    let has_read_all = cluster.hosted.is_some() || audit.as_ref().is_some_and(|period| period.end < Instant::MAX);
     let report = find(cluster, audit);
     if has_read_all && let Some(violation) = report.lost {
         // Unless the replicas are known to agree, a slow one may still have the write.
-        let have_converged = cluster.programs.is_none() && convergence::is_checked(cluster);
+        let have_converged = cluster.hosted.is_none() && convergence::is_checked(cluster);
         let class = if have_converged { PropertyClass::Safety } else { PropertyClass::FinalReads };
         return Finding::broken(Violation { class, ..violation });
     }

@@ -11,7 +11,7 @@
 //!   multiply.
 //! - `convergence` compares the replicas at rest. `audit` then reads the written keys, and
 //!   `lost_writes` judges these reads at the level `eventual`.
-//! - `history` applies the `checkers`, and `programs` has the checks that only programs need.
+//! - `history` applies the `checkers`, and `hosted` has the checks that only hosted nodes need.
 //! - `ending` decides when these final checks take place, and `excuses` whether a fault may explain
 //!   a violation. `conclusion` then records the remaining results.
 //! - `health` grades nodes and links, and `membership` knows the quorums.
@@ -30,13 +30,13 @@ pub(crate) mod excuses;
 mod fake;
 pub(crate) mod health;
 mod history;
+pub(crate) mod hosted;
 mod interfaces;
 mod invariants;
 mod leases;
 mod lost_writes;
 pub(crate) mod membership;
 mod output;
-pub(crate) mod programs;
 mod progress;
 mod recovery;
 pub(crate) mod rules;
@@ -76,8 +76,8 @@ pub(crate) use checkers::judge_history;
 pub(crate) use cluster::Cluster;
 pub(crate) use collapse::{Bottleneck, Resource};
 pub(crate) use interfaces::{
-    CheckResult, ClientState, DataState, Declarations, FinalRead, History, HistoryResult, InForce, Invariant,
-    NodeState, OperationRef, Programs, ReadsByLease, Responses, State, Traits, Unread,
+    CheckResult, ClientState, DataState, Declarations, FinalRead, History, HistoryResult, HostedNodes, InForce,
+    Invariant, NodeState, OperationRef, ReadsByLease, Responses, State, Traits, Unread,
 };
 pub(crate) use output::Request;
 pub(crate) use recovery::Party;
@@ -215,7 +215,7 @@ impl Judge {
         }
     }
 
-    /// A program logs that.
+    /// A hosted node logs that.
     pub(crate) fn on_logged_election(&mut self, cluster: &Cluster<'_>, node: NodeId, epoch: u64) {
         if let Some(finding) = self.checks.elections.check(cluster, node, epoch, cluster.traits.consensus.one_leader) {
             self.report(cluster.plan, finding);
@@ -274,7 +274,7 @@ impl Judge {
         }
     }
 
-    /// An operator has added a program.
+    /// An operator has added a hosted node.
     pub(crate) fn on_new_member(&mut self, node: NodeId) {
         if let Some(recovery) = &mut self.checks.recovery {
             recovery.scope.add_member(node);

@@ -133,7 +133,7 @@ impl Output {
     }
 }
 
-/// The results of the final checks. A run of programs may repeat these checks after more time, so
+/// The results of the final checks. A hosted run may repeat these checks after more time, so
 /// they enter the table only when it ends.
 #[derive(Default)]
 pub(super) struct Draft {

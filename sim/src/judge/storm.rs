@@ -44,7 +44,7 @@ impl Storm {
         let earlier = self.readings.iter().rfind(|earlier| earlier.pending * GROWTH <= pending)?;
         let (delivered, causes) = (now.delivered - earlier.delivered, now.causes - earlier.causes);
         let amplification = MIN_AMPLIFICATION.max(4 * (cluster.plan.nodes as u64).pow(2));
-        (cluster.programs.is_none() && delivered > amplification * (causes + 1) && delivered > pending / 4).then(|| {
+        (cluster.hosted.is_none() && delivered > amplification * (causes + 1) && delivered > pending / 4).then(|| {
             format!(
                 "messages multiply: the pending events have grown from {} to {pending} during {delivered} \
                  deliveries, with only {causes} timers and requests",

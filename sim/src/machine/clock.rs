@@ -12,7 +12,7 @@ use crate::plan::ClockPlan;
 /// that nothing works only because all clocks agree.
 const EPOCH: i128 = 3_600_000_000_000;
 
-/// The monotonic reading after a restart, as for a program.
+/// The monotonic reading after a restart, as for a hosted node.
 const UPTIME_AT_BOOT: Instant = Instant::nanos(10_000_000_000);
 
 /// Binary digits of a rate.

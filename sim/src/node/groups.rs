@@ -65,9 +65,9 @@ pub fn ends_processes(fault: &str) -> bool {
 /// How faults and the heal treat the nodes of a kind.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GroupRules {
-    /// Whether the programs are a service.
+    /// Whether its nodes are a service.
     pub is_service: bool,
-    /// Whether the programs have completed before time 0.
+    /// Whether its nodes have completed before time 0.
     pub is_setup_job: bool,
     /// For each of the [`FAULT_CLASSES`], whether the nodes are exempt from it.
     pub exempt: [bool; FAULT_CLASSES.len()],

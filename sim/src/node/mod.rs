@@ -1,5 +1,5 @@
 //! What a protocol implements and calls: [`Node`], its [`Ctx`] and its [`Invariants`].
-//! [`hosted`] has the further interfaces of nodes that run unmodified programs.
+//! [`hosted`] has the further interfaces of nodes whose code runs outside of the simulator.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -184,7 +184,7 @@ pub trait Node: Sized + Clone + 'static {
         false
     }
 
-    /// Returns what the programs of a hosted node have reported in the last handler.
+    /// Returns what a hosted node has reported in the last handler.
     #[doc(hidden)]
     #[inline(always)]
     fn take_properties(&mut self) -> Option<Vec<crate::result::properties::PropertyEvent>> {
@@ -194,7 +194,7 @@ pub trait Node: Sized + Clone + 'static {
     /// Returns the life-cycle events of a hosted node's last handler.
     #[doc(hidden)]
     #[inline(always)]
-    fn take_program_events(&mut self) -> Option<Vec<crate::node::hosted::ProgramEvent>> {
+    fn take_hosted_events(&mut self) -> Option<Vec<crate::node::hosted::HostedEvent>> {
         None
     }
 

@@ -1,5 +1,7 @@
 //! Suggestions for misspelled names.
 
+use std::collections::BTreeSet;
+
 /// Maximum length of a name to correct. Longer names are no typing errors, and comparing them would
 /// take long.
 const LONGEST: usize = 64;
@@ -38,10 +40,11 @@ pub fn nearest<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Opt
 /// ```
 /// # use shaketable_sim::param::suggest;
 /// assert_eq!(suggest("fif", ["any", "fifo"]), "did you mean `fifo`?");
-/// assert_eq!(suggest("sorted", ["any", "fifo"]), "known here: `any`, `fifo`");
+/// assert_eq!(suggest("sorted", ["any", "fifo", "any"]), "known here: `any`, `fifo`");
 /// ```
 pub fn suggest<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    let known: Vec<&str> = known.into_iter().collect();
+    let mut seen = BTreeSet::new();
+    let known: Vec<&str> = known.into_iter().filter(|name| seen.insert(*name)).collect();
     match nearest(given, known.iter().copied()) {
         Some(name) => format!("did you mean `{name}`?"),
         None if known.is_empty() => "no names are valid here".to_owned(),

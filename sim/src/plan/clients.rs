@@ -162,7 +162,7 @@ pub struct ClientPlan {
     pub gives_up_on_rejection: Option<bool>,
     /// The time from which clients invoke no more operations. Pending ones continue.
     pub until: Option<Instant>,
-    /// The client program, if the nodes are programs that need one.
+    /// The command of the clients, if hosted nodes need one.
     pub command: Option<String>,
     /// Whether clients and nodes get requests in turn. By default, they do in an open loop.
     pub round_robin: Option<bool>,
@@ -272,7 +272,7 @@ impl ClientPlan {
     }
 
     /// Returns the simulator's own client, which follows those of the workload. It sends only the
-    /// final reads, and no fault affects its links. Programs have no such client.
+    /// final reads, and no fault affects its links. Hosted nodes have no such client.
     pub fn auditor(&self) -> ClientId {
         ClientId::at(self.count)
     }

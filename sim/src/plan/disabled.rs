@@ -29,7 +29,7 @@ pub fn can_be_disabled(name: &str) -> bool {
     FATAL.iter().all(|fatal| !covers(fatal, name))
 }
 
-/// Returns whether one of these names disables a property. The id of a program's property may
+/// Returns whether one of these names disables a property. The id of a hosted node's property may
 /// contain slashes, so only the name of a check stands for several.
 pub fn disables(names: &[String], signature: &str) -> bool {
     let includes = |name: &String| name == signature || (!name.contains('/') && covers(name, signature));

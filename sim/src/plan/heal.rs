@@ -157,7 +157,7 @@ impl Plan {
     }
 }
 
-/// For programs, and so in their cases, the earliest time of a fault is 1 ns.
+/// For hosted nodes, and so in their cases, the earliest time of a fault is 1 ns.
 fn is_distance(fault: &PlannedFault) -> bool {
     ["slow-link", "slow-disk"].contains(&fault.kind.name)
         && fault.permanent

@@ -66,7 +66,7 @@ pub struct Limits {
     pub pending: u64,
     /// Maximum number of events at one instant. A run that exceeds it makes no progress in time.
     pub instant: u64,
-    /// The number of repeated messages of programs that is a storm.
+    /// The number of repeated messages of hosted nodes that is a storm.
     pub storm: Option<u64>,
     /// Whether a long run bounds its storage.
     pub long_runs: LongRuns,

@@ -1,11 +1,11 @@
-//! The node kinds of programs, which can be services and can be exempt from faults.
+//! The kinds of hosted nodes, which can be services and can be exempt from faults.
 
 use super::{Protocol, ProtocolType, Service};
 use crate::node::Node;
 use crate::node::groups::{Duty, GroupRules};
 
 impl<N: Node<Service: Service>> Protocol<N> {
-    /// Adds a group of programs as a node kind.
+    /// Adds a group of hosted nodes as a node kind.
     #[doc(hidden)]
     #[must_use]
     pub fn group(self, name: &'static str, nodes: usize, duty: Duty, rules: GroupRules) -> Self {

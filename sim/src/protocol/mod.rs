@@ -198,7 +198,7 @@ impl ProtocolType {
             &client_keys(params),
             &format!("`[clients]` and cannot be redefined by the workload `{name}`"),
         );
-        // Programs may have a `queue` of their own, which hides the shipped one.
+        // Hosted nodes may have a `queue` of their own, which hides the shipped one.
         let mut known = shipped_workloads().iter().filter(|shipped| shipped.name != "queue").chain(&self.workloads);
         assert!(known.all(|known| known.name != name), "duplicate workload `{name}`");
         let read = |text: &str| text.parse::<S::Op>().map_err(|wrong| wrong.to_string());

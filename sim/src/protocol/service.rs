@@ -1,9 +1,9 @@
 //! Type erasure for services: their operations, results and states.
 //!
-//! The program can compare, hash, print and apply these, whatever their types.
+//! The commands can compare, hash, print and apply these, whatever their types.
 //!
 //! Worlds run with the types of their protocol. After a run, its history becomes one of
-//! [`AnyService`], so that the rest of the program is compiled only once. Operations that the
+//! [`AnyService`], so that the rest of the code is compiled only once. Operations that the
 //! simulator specifies stay as they are ([`any`]); those of a user's own service are stored behind
 //! a pointer.
 

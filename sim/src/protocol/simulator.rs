@@ -39,7 +39,7 @@ pub trait Simulator: Send + Sync {
     fn is_connected(&self) -> bool;
 }
 
-/// Checks a history for the level and the model of a plan. The program provides it, because it has
+/// Checks a history for the level and the model of a plan. The caller provides it, because it has
 /// the models.
 pub type HistoryCheck = fn(&History<AnyService>, &Plan) -> Verdict;
 

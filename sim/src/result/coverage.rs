@@ -72,7 +72,7 @@ macro_rules! coverage {
             pub never_struck: Vec<NeverStruck>,
             /// What the runs have tested, and what they have left out.
             pub evidence: EvidenceCounts,
-            /// The properties that programs have reported, by name.
+            /// The properties that hosted nodes have reported, by name.
             #[serde(rename = "properties", default, skip_serializing_if = "BTreeMap::is_empty")]
             pub property_counts: BTreeMap<String, PropertyCounts>,
             /// Whether these runs had more properties than a sum keeps.
@@ -213,11 +213,11 @@ coverage! {
     if_counted {
         /// Injections that `max-down` has suppressed.
         faults_suppressed = "faults-suppressed",
-        /// Threads of programs that a `preempt` fault has stalled.
+        /// Threads of hosted nodes that a `preempt` fault has stalled.
         preemptions = "preemptions",
         /// Times a run has continued past its end, for a recovery.
         recovery_extensions = "recovery-extensions",
-        /// Passing runs of programs without clients or test commands, which need no operation.
+        /// Passing runs of hosted nodes without clients or test commands, which need no operation.
         runs_without_workload = "runs-without-workload",
         /// Runs whose test commands ended before the first fault, and rested until the heal.
         tests_before_faults = "tests-ended-before-faults",

@@ -1,4 +1,4 @@
-//! Crash sites: the steps of a program after which a crash leaves another state behind.
+//! Crash sites: the steps of a hosted node after which a crash leaves another state behind.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ pub enum SiteKind {
     UnsyncedResponse,
     /// A message to another node, while a file has unsynced changes.
     UnsyncedMessage,
-    /// Any other response. The program may still have its data in a buffer.
+    /// Any other response. The node may still have its data in a buffer.
     Response,
     /// The end of a sync, or a rename.
     Commit,
@@ -22,7 +22,7 @@ pub enum SiteKind {
     Change,
 }
 
-/// A program's arrival at a site.
+/// A hosted node's arrival at a site.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CrashSite {
     /// The class.
@@ -64,7 +64,7 @@ impl CrashSite {
 pub struct SiteVisit {
     /// The site.
     pub site: CrashSite,
-    /// The node of the program.
+    /// The node that has reached it.
     pub node: NodeId,
     /// The simulated time.
     pub at: Instant,

@@ -21,7 +21,7 @@ totals! {
         pub has_final_checks: u64,
         /// Those in which these checks ran to their end.
         pub final_checks_completed: u64,
-        /// Those in which a program that serves clients was stopped.
+        /// Those in which a hosted node that serves clients was stopped.
         pub has_stop: u64,
         /// Those in which something from before a stop was checked after it.
         pub obligation_checked: u64,
@@ -53,7 +53,7 @@ totals! {
         pub command_remedies: CountsBy<(String, String)>,
         /// The runs that have made each remark, or the times if the remark is counted.
         pub remarks: CountsBy<Remark>,
-        /// Whether the logs of programs are checked as those of a consensus group.
+        /// Whether the logs of hosted nodes are checked as those of a consensus group.
         pub checks_consensus: bool,
         /// Whether a protocol has run without clients.
         pub is_idle: bool,

@@ -22,22 +22,22 @@ pub struct Diagnosis {
     pub after_power_loss: bool,
     /// Whether those included writes of its start-up.
     pub after_startup_loss: bool,
-    /// The states that programs have reported, in order. Empty unless the plan records states.
+    /// The states that hosted nodes have reported, in order. Empty unless the plan records states.
     pub sightings: Vec<Sighting>,
-    /// The crash sites that programs have reached before the heal, in order.
+    /// The crash sites that hosted nodes have reached before the heal, in order.
     pub site_visits: Vec<SiteVisit>,
     /// The services that have exited with code 0 after a fault.
     pub clean_exits: Vec<CleanExit>,
     /// Whether a part of the run came from a snapshot.
     pub is_restored: bool,
-    /// The evidence for the cause of a violation of programs.
+    /// The evidence for the cause of a violation of hosted nodes.
     pub symptom: Option<Symptom>,
-    /// What distinguishes a violation of programs from others with its signature, in a type of
+    /// What distinguishes a violation of hosted nodes from others with its signature, in a type of
     /// their runtime. It follows from the symptom and from control runs.
     pub cause: Option<Arc<dyn Any + Send + Sync>>,
     /// The property that a fault outside the fault model has broken, if the run is excused.
     pub excused: Option<Box<ExcusedViolation>>,
-    /// The clock faults that may explain a violation of programs.
+    /// The clock faults that may explain a violation of hosted nodes.
     pub clock_suspect: Option<Box<ClockSuspect>>,
     /// Whether some link or processor has a long queue at the end.
     pub is_saturated: bool,
@@ -54,19 +54,19 @@ pub struct Diagnosis {
     /// A few lines of the trace as JSON, without causes and effects, if the plan asks for them.
     #[doc(hidden)]
     pub outline: Option<Arc<str>>,
-    /// The estimated cost of a run of programs and of its control runs, in events.
+    /// The estimated cost of a hosted run and of its control runs, in events.
     pub cost: u64,
-    /// The machines of programs on which a property has held, each with the last such time.
+    /// The machines of hosted nodes on which a property has held, each with the last such time.
     pub evaluations: Vec<(NodeId, Instant)>,
     /// After a pass: the machines to which others have connected.
     pub servers: Vec<NodeId>,
-    /// When a program first responded to a client, if the run has crash sites.
+    /// When a hosted node first responded to a client, if the run has crash sites.
     pub first_response: Option<Instant>,
     /// After a pass: the machines on which a buffer may still hold assertions.
     pub unflushed: Vec<NodeId>,
-    /// After a pass: the observations of programs at the end of the run.
+    /// After a pass: the observations of hosted nodes at the end of the run.
     pub remarks: Vec<crate::result::remark::Remark>,
-    /// After a pass: the requests and the test results of programs, in a type of their runtime.
+    /// After a pass: the requests and the test results of hosted nodes, in a type of their runtime.
     pub requests: Option<Arc<dyn Any + Send + Sync>>,
 }
 
@@ -103,7 +103,7 @@ pub struct ClockSuspect {
     pub control: Plan,
 }
 
-/// The first occurrence of a state in a run of programs.
+/// The first occurrence of a state in a hosted run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sighting {
     /// The digest in [`Run::states`](crate::result::Run::states).

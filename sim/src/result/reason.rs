@@ -48,7 +48,7 @@ pub enum ReasonKind {
     Skipped,
     /// A slow node or client has failed a check, and the later checks have omitted it.
     Degraded,
-    /// Some programs have a role that need not recover.
+    /// Some hosted nodes have a role that need not recover.
     ExemptRecovery,
     /// No client has repeated a failed request within the recovery bound.
     UnobservedRecovery,

@@ -64,7 +64,7 @@ kinds! {
     Suite = "suite",
     /// A failure needs a clock fault.
     ClockFault = "clock-fault",
-    /// A program has logged the panic of a task.
+    /// A hosted node has logged the panic of a task.
     TaskPanic = "task-panic",
     /// A saved case no longer runs as it was recorded.
     ChangedCase = "changed-case",

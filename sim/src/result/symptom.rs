@@ -1,4 +1,4 @@
-//! The evidence for the cause of a violation of programs.
+//! The evidence for the cause of a violation of hosted nodes.
 
 use crate::base::id::NodeId;
 use crate::base::time::Instant;
@@ -20,7 +20,7 @@ pub struct CleanExit {
 /// The evidence that distinguishes failures with the same signature.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Symptom {
-    /// A program has exited or crashed.
+    /// A hosted node has exited or crashed.
     Exit {
         /// The last lines of its log.
         log: Vec<String>,

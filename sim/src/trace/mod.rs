@@ -205,7 +205,7 @@ impl Recorder {
     /// its name, unless traces omit it.
     pub(crate) fn next_effect(&mut self, node: NodeId, waits: bool, identify: &dyn Fn(&mut Writer) -> Fingerprint) {
         self.origin = self.released.pop_front();
-        // The effects of programs all come from their supervisor.
+        // The effects of hosted nodes all come from their supervisor.
         if self.origin.is_none() && self.first_client.is_none() && self.scope == Scope::All {
             let name = self.draft.0.buffer.position();
             let fingerprint = identify(&mut self.draft.0.buffer);

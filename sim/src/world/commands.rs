@@ -74,7 +74,7 @@ impl Core<'_> {
     pub(super) fn on_command(&mut self, node: NodeId, index: usize) {
         let command = self.commands[index].command.clone();
         self.mark_with(13, node.index(), 0, &command);
-        // The operator of programs asks another node if this one does not respond.
+        // The operator of hosted nodes asks another node if this one does not respond.
         let availability = if self.hosted.is_some() { Availability::Now } else { self.availability(node, None) };
         match availability {
             Availability::Now => {
@@ -178,7 +178,7 @@ impl Core<'_> {
         let is_same = is_same && self.machines.iter().all(|machine| machine.observation.role != Role::Learner);
         let leads = self.machines[recipient.index()].observation.role == Role::Leader;
         if let Some((previous, _)) = previous {
-            // The operator of programs ends its step, and then follows the new request.
+            // The operator of hosted nodes ends its step, and then follows the new request.
             let is_replaced = self.hosted.is_some() && self.commands[previous].command != self.commands[index].command;
             self.commands[previous].is_complete |= is_replaced;
             self.note_completion(previous);

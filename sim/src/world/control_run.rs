@@ -11,7 +11,6 @@ use super::{Blueprint, Core, isolation};
 use crate::base::rng::Delay;
 use crate::base::time::{Instant, Ppm};
 use crate::check::{CheckKind, Indecision, Verdict, Violation};
-use crate::faults::hosted::HOSTED_FAULTS;
 use crate::faults::protocols::PROTOCOL_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
 use crate::judge::collapse;
@@ -76,10 +75,10 @@ impl Core<'_> {
         if plan.checks_beyond_assumptions() {
             return false;
         }
-        let known =
-            || FAULTS.iter().chain(&PROTOCOL_FAULTS).chain(HOSTED_FAULTS.iter().filter(|_| self.hosted.is_some()));
+        let hosted = self.hosting().map_or_default(|hosting| hosting.faults);
+        let known = || FAULTS.iter().chain(&PROTOCOL_FAULTS).chain(hosted);
         let custom = |fault: &PlannedFault| known().all(|known| known.name != fault.kind.name);
-        // For these programs, the run without clock faults only explains a violation.
+        // For these hosted nodes, the run without clock faults only explains a violation.
         let tolerates_clocks = self.hosting().is_some_and(|hosting| !hosting.relies_on_clock);
         let is_excessive = |name| DISK_LOSSES.contains(&name) || (CLOCK_FAULTS.contains(&name) && !tolerates_clocks);
         // A suite's fault is permanent only to wait for its request, and rarely excuses a failure.

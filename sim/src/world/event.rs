@@ -54,7 +54,7 @@ pub(super) enum Event {
     Arrival,
     /// The schedule of the test commands takes a step.
     TestTick,
-    /// The operator of programs takes a step of a membership change.
+    /// The operator of hosted nodes takes a step of a membership change.
     OperatorTick,
     /// The planned fault of this index is due.
     FaultDue { planned: usize },

@@ -92,7 +92,7 @@ impl Core<'_> {
             Action::RestartClients { nodes } => self.restart_clients(nodes),
             Action::Burst { .. } => 0,
             Action::ReadBack => self.force_read_back().into(),
-            Action::Stop { nodes, control } => self.stop_programs(nodes, control, fault),
+            Action::Stop { nodes, control } => self.stop_processes(nodes, control, fault),
             Action::Exec { nodes, command } => self.send_control(nodes, Control::Exec(command.clone())),
             Action::Application { nodes, how } => self.begin_application_fault(fault, nodes, how),
             Action::Preempt { nodes, how } => {
@@ -190,7 +190,7 @@ impl Core<'_> {
                 }
             }
             Action::Application { nodes, .. } => self.end_application_fault(applied, nodes),
-            Action::Stop { nodes, .. } => self.restart_programs(nodes, applied),
+            Action::Stop { nodes, .. } => self.restart_processes(nodes, applied),
             Action::ReadBack | Action::Burst { .. } => {}
             Action::Rot { .. }
             | Action::Misdirect { .. }

@@ -63,7 +63,7 @@ impl Core<'_> {
             self.resolve_without(&spared, fault, view, rng)
         };
         let limited = args.get("max-down") == Some(&Value::Choice("minority"));
-        // One or two programs have no minority, but their failure is what the scenario tests.
+        // One or two hosted nodes have no minority, but their failure is what the scenario tests.
         let is_unreplicated = self.hosted.is_some() && self.plan.nodes <= 2;
         if limited
             && matches!(args.get("node"), Some(Value::Target(_)))
@@ -151,7 +151,7 @@ impl Core<'_> {
         let may_not_vote =
             |node: &NodeId| matches!(self.machines[node.index()].role(), Role::Outsider | Role::Learner | Role::Faulty);
         let views = std::cell::LazyCell::new(|| Membership::of(&self.cluster()));
-        self.has_removed_programs()
+        self.has_removed_hosted_nodes()
             || NodeId::all(self.plan.nodes).filter(may_not_vote).any(|node| !views.includes(node))
     }
 

@@ -1,4 +1,4 @@
-//! Lets the program give each run thread-local state and entropy of its own.
+//! Lets the caller give each run thread-local state and entropy of its own.
 //!
 //! The keys of hash tables come from a counter of the thread. A traced run must therefore create no
 //! hash table that an untraced one does not, which includes the objects of `serde_json::Value`.
@@ -19,7 +19,7 @@ pub fn install(isolation: Isolation) {
     ISOLATION.get_or_init(|| isolation);
 }
 
-/// Programs get their entropy from their supervisor, which needs to stay on its thread.
+/// Hosted nodes get their entropy from their supervisor, which needs to stay on its thread.
 fn isolation(hooks: &Hooks) -> Option<Isolation> {
     ISOLATION.get().copied().filter(|_| hooks.hosting.is_none())
 }

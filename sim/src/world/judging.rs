@@ -13,7 +13,7 @@ use crate::check::{Abort, Indecision, PropertyId, Verdict};
 use crate::facts::VoterSet;
 use crate::faults::InjectedFault;
 use crate::judge::membership::VotersOfKeys;
-use crate::judge::{ClientState, Cluster, Declarations, InForce, Judge, NodeState, Programs, Request, State};
+use crate::judge::{ClientState, Cluster, Declarations, HostedNodes, InForce, Judge, NodeState, Request, State};
 use crate::machine::clock::Clock;
 use crate::machine::queue::{Due, Rank};
 use crate::param::target::NodeView;
@@ -95,7 +95,7 @@ impl Core<'_> {
             state: self,
             history: &*self.operations,
             declarations: self.nodes.as_deref().map(|nodes| nodes as &dyn Declarations),
-            programs: self.hosted.as_deref().map(|hosted| hosted as &dyn Programs),
+            hosted: self.hosted.as_deref().map(|hosted| hosted as &dyn HostedNodes),
         }
     }
 
@@ -153,7 +153,7 @@ impl Core<'_> {
         let mut continues = self.tell_judge(|judge, cluster| judge.on_horizon(cluster, self.horizon));
         self.execute_requests();
         if !continues && !self.judge.get_mut().is_over() {
-            continues = self.wait_for_programs();
+            continues = self.wait_for_hosted_nodes();
         }
         if !continues {
             self.judge.get_mut().end();
@@ -190,7 +190,7 @@ impl Core<'_> {
         self.judge.borrow_mut().on_invariant_violation(&self.cluster_of(nodes), node, found);
     }
 
-    /// Turns a program's report about a property into a violation or a milestone.
+    /// Turns a hosted node's report about a property into a violation or a milestone.
     #[inline(never)]
     pub(super) fn on_property(&mut self, machine: NodeId, event: &PropertyEvent) {
         let name = event.name();
@@ -200,7 +200,7 @@ impl Core<'_> {
         self.mark_with(27, machine.index(), 1, event);
         let hits = self.coverage.record_property(event);
         if self.coverage.property_counts.len() > MAX_PROPERTIES {
-            let why = format!("its programs report more than {MAX_PROPERTIES} properties; use constant ids");
+            let why = format!("its nodes report more than {MAX_PROPERTIES} properties; use constant ids");
             return self.abort(Abort::CannotSimulate, format!("{} this scenario: {why}", Abort::CannotSimulate));
         }
         match &event.state {

@@ -68,7 +68,7 @@ pub(super) struct MessageRef<'a> {
 /// `boot` first run a handler, and afterwards check the invariants. The node must be up.
 pub(super) trait Nodes: Inspector + Declarations {
     fn traits(&self) -> Traits;
-    /// Returns `None` unless the nodes are programs.
+    /// Returns `None` unless the nodes are hosted.
     fn hosting(&self) -> Option<Hosting>;
     fn boxed_clone<'s>(&self) -> Box<dyn Nodes + 's>
     where

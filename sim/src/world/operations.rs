@@ -129,8 +129,8 @@ pub(super) fn typed_history<S: Spec>(history: &dyn judge::History) -> &History<S
 }
 
 impl<S: Spec> TypedOperations<'_, S> {
-    /// Returns a write like one of a script, with a new value. A program may have other rules for
-    /// its values, and a transaction cannot do without a new one.
+    /// Returns a write like one of a script, with a new value. A hosted node may have other rules
+    /// for its values, and a transaction cannot do without a new one.
     fn new_write(&self, like: &S::Op, id: OpId) -> Option<S::Op> {
         let write = S::with_value(like, unique_value(OpId { seq: id.seq + AFTER_SCRIPT, ..id }));
         let is_valid = self.hosted.is_none() && (write != *like || S::transaction(like, None).is_none());

@@ -11,7 +11,7 @@ use crate::base::digest::digest_of;
 use crate::check::Violation;
 use crate::trace::{LineSink, Scope};
 
-/// The functions through which the program observes runs. All are called on the thread of the
+/// The functions through which the caller observes runs. All are called on the thread of the
 /// run.
 #[derive(Clone, Copy)]
 pub struct Probe {
@@ -67,7 +67,7 @@ impl Core<'_> {
         running.unwrap_or_else(|payload| panic::resume_unwind(payload))
     }
 
-    /// Returns the violation of a panic, if the program reports panics as violations.
+    /// Returns the violation of a panic, if the caller reports panics as violations.
     #[cold]
     pub(super) fn panic_violation(&mut self, payload: &(dyn Any + Send)) -> Option<Violation> {
         let violation = (PROBE.get()?.describe_panic)(payload)?;

@@ -3,7 +3,7 @@
 use shaketable_sim::base::sorted::Map;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::param::nearest;
-use shaketable_text::program::without_settings;
+use shaketable_text::invocation::without_settings;
 use shaketable_text::recording::About;
 
 use super::catalogue::{self as metric, Kind, Metric};

@@ -56,9 +56,9 @@ pub(crate) struct Lead {
 /// counted. Programs have no code to point at, so the logs around their steps are rows too.
 pub(super) fn step(failure: &Failure<'_>, slice: &Chosen, row: &Row) -> Option<Step> {
     let reasons = &slice[&row.event];
-    let is_program = failure.recording.about.protocol == "program";
+    let is_hosted = failure.recording.about.is_hosted();
     // The row of a fault says when it ends.
-    let is_context = is_program && row.mark != Mark::Recovery;
+    let is_context = is_hosted && row.mark != Mark::Recovery;
     if reasons.is_empty() && !is_context && !quorum(failure, failure.shown).contains(&row.event) {
         return None;
     }
@@ -79,7 +79,7 @@ pub(super) fn step(failure: &Failure<'_>, slice: &Chosen, row: &Row) -> Option<S
     match (band, returned, failure.recording.lane(lane).kind) {
         (Some(band), ..) => describe_fault(failure, band, row, &mut step),
         (_, Some(index), _) => step.clauses.push(outcome(failure, failure.operations[index], row)),
-        (.., LaneKind::Node | LaneKind::Client) if is_program => describe_program(row, &mut step),
+        (.., LaneKind::Node | LaneKind::Client) if is_hosted => describe_program(row, &mut step),
         (.., LaneKind::Node) if !matches!(row.mark, Mark::Dropped | Mark::Held) => {
             describe_handler(failure, reasons, row, &mut step);
         }

@@ -1,8 +1,9 @@
 //! Labels of faults: the target, and the other arguments with their keys, without defaults.
 
+use std::sync::OnceLock;
+
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::protocols::PROTOCOL_FAULTS;
 use shaketable_sim::faults::{FAULTS, FaultType};
 use shaketable_sim::param::Args;
@@ -11,8 +12,16 @@ use toml::de::DeValue;
 use super::{Failure, rounded};
 use crate::recording::{Band, LaneAt, Place, Recording};
 
+static HOSTED_FAULTS: OnceLock<&[FaultType]> = OnceLock::new();
+
+/// Lets this process describe the faults of hosted nodes. Further calls have no effect.
+pub fn register_faults(faults: &'static [FaultType]) {
+    HOSTED_FAULTS.get_or_init(|| faults);
+}
+
 pub fn built_in(kind: &str) -> Option<&'static FaultType> {
-    FAULTS.iter().chain(&HOSTED_FAULTS).chain(&PROTOCOL_FAULTS).find(|known| known.name == kind)
+    let hosted = HOSTED_FAULTS.get().copied().unwrap_or_default();
+    FAULTS.iter().chain(hosted).chain(&PROTOCOL_FAULTS).find(|known| known.name == kind)
 }
 
 /// Returns the keys and values of an inline table of TOML, as they are written and in their order.

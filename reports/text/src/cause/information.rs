@@ -149,11 +149,11 @@ impl<'a> Information<'a> {
         if idle && (closeness == 0 || kind == "timer") {
             return 0;
         }
-        let of_program = self.failure.recording.about.protocol == "program";
+        let is_hosted = self.failure.recording.about.is_hosted();
         let opaque =
-            has("\"packet\":") || of_program && (matches!(kind, "timer" | "command") || recording.passes(event));
+            has("\"packet\":") || is_hosted && (matches!(kind, "timer" | "command") || recording.passes(event));
         let bystander =
-            event.operation.is_some() && (of_program || closeness < FULL / 2) && !self.failure.involves(event);
+            event.operation.is_some() && (is_hosted || closeness < FULL / 2) && !self.failure.involves(event);
         if opaque || bystander || kind == "ask" || kind == "boot" && has("\"life\":1,") {
             return 0;
         }

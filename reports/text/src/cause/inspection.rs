@@ -12,7 +12,7 @@ const EARLIER_EVENTS: usize = 40;
 
 pub(crate) fn inspections(recording: &Recording) -> BTreeMap<u64, Inspection> {
     let mut wanted = BTreeMap::<u64, Inspection>::new();
-    let Some(failure) = Failure::new(recording).filter(|_| recording.about.protocol != "program") else {
+    let Some(failure) = Failure::new(recording).filter(|_| !recording.about.is_hosted()) else {
         return wanted;
     };
     let (number, node) = (|place: Place| recording.event(place).number, |lane: LaneAt| failure.name(lane).parse().ok());

@@ -221,7 +221,7 @@ impl<'a> Failure<'a> {
     fn is_at_deadline(&self) -> bool {
         let Violation { signature, came, .. } = self.violation;
         let is_later = self.recording.event(self.shown).at < *came;
-        self.recording.about.protocol != "program"
+        !self.recording.about.is_hosted()
             && (signature.starts_with("liveness/") || (signature.starts_with("invariant/") && is_later))
     }
 

@@ -98,11 +98,8 @@ fn of_node(failure: &Failure<'_>, line: &Value, row: &mut Row) -> String {
         "boot" => {
             row.mark = Mark::Start;
             let records = counted(line["records"].as_u64().unwrap_or(0), "record");
-            let found = if failure.recording.about.protocol == "program" {
-                String::new()
-            } else {
-                format!(" with {records} on disk")
-            };
+            let found =
+                if failure.recording.about.is_hosted() { String::new() } else { format!(" with {records} on disk") };
             if line["life"] == 1 {
                 ("start", format!("{node} starts"))
             } else {
@@ -217,7 +214,7 @@ fn describe_effects(failure: &Failure<'_>, place: Place, line: &Value) -> Vec<St
     let mut milestones: Vec<&str> = notes(line, "reached ").collect();
     milestones.dedup();
     // The milestones of a program only repeat its log.
-    if !milestones.is_empty() && failure.recording.about.protocol != "program" {
+    if !milestones.is_empty() && !failure.recording.about.is_hosted() {
         all.push(format!("[{}]", milestones.join(", ")));
     }
     let changes = changes(failure, place);
@@ -226,7 +223,7 @@ fn describe_effects(failure: &Failure<'_>, place: Place, line: &Value) -> Vec<St
     }
     let writes: Vec<String> =
         effects(line).iter().filter_map(|effect| effect.get("write")).map(|write| record(write, EFFECT)).collect();
-    if !writes.is_empty() && failure.recording.about.protocol != "program" {
+    if !writes.is_empty() && !failure.recording.about.is_hosted() {
         let syncs = if notes(line, "sync, and then").next().is_some() { " and starts a sync" } else { "" };
         all.push(format!("writes {}{syncs}", listed(&writes, ", then ")));
     }
@@ -284,7 +281,7 @@ pub(super) fn changes(failure: &Failure<'_>, place: Place) -> Vec<String> {
         "applied" => new("commit") == Some(change.value),
         "leader" => new("role").is_some() || new("leaders").is_some(),
         // A program reports no state until it logs it.
-        _ if recording.about.protocol == "program" && failure.kind(place) == "boot" => true,
+        _ if recording.about.is_hosted() && failure.kind(place) == "boot" => true,
         _ => change.was.is_none() && failure.kind(place) == "boot",
     };
     let describe = |change: &Change| match (field(change), recording.before_and_after(change)) {

@@ -26,7 +26,7 @@ pub(super) fn find(failure: &Failure<'_>) -> Chosen {
     }
     let places: Vec<Place> = chosen.keys().copied().collect();
     let steps = Vec::from_iter(places.iter().copied().filter(|place| *place >= first));
-    let faults = match failure.recording.about.protocol == "program" {
+    let faults = match failure.recording.about.is_hosted() {
         true => decisive::program_faults(failure, first, &Vec::from_iter(places.iter().map(|it| failure.lane(*it)))),
         false => dependence::faults(failure, &steps, None),
     };

@@ -305,7 +305,7 @@ impl<'a> Steps<'a> {
             return String::new();
         };
         // A program reports only its role and epoch.
-        let shown = if failure.recording.about.protocol == "program" { usize::from(epoch(lane) > Some(0)) } else { 4 };
+        let shown = if failure.recording.about.is_hosted() { usize::from(epoch(lane) > Some(0)) } else { 4 };
         let field = |name: &&str| {
             Some(format!(", {} {}", failure.recording.fields.displayed(name), failure.state(lane, name, place)?))
         };

@@ -6,7 +6,7 @@ const FAILED: &str = "failed";
 
 /// Marks the test commands that failed. The violation ends the run before its command returns.
 pub(super) fn mark_failed(recording: &mut Recording) {
-    if recording.about.protocol != "program" {
+    if !recording.about.is_hosted() {
         return;
     }
     let violation = recording.violation().and_then(|it| Some((it.signature.strip_prefix("command/")?, it.event?)));

@@ -136,6 +136,13 @@ pub struct About {
     pub unchecked: Vec<String>,
 }
 
+impl About {
+    /// Returns whether the nodes are hosted, and so show neither their state nor their code.
+    pub fn is_hosted(&self) -> bool {
+        crate::hosted::is_hosted(&self.protocol)
+    }
+}
+
 /// A row or column of a drawing: the events of one node or client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lane {

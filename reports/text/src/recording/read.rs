@@ -17,7 +17,7 @@ use super::violation::{find_event, mark_involved};
 use super::window::Window;
 use super::{About, Event, Lane, LaneAt, LaneKind, Name, Outcome, Place, Recording, Table, Violation};
 use crate::collect::CollectSorted;
-use crate::program::command;
+use crate::invocation::command;
 use crate::stored;
 use crate::traffic::{Decoder, Moment, new_decoder};
 
@@ -74,7 +74,7 @@ pub struct Reader {
     /// Memory that each event uses again.
     next_state: Vec<Option<Name>>,
     detail: Writer,
-    is_program: bool,
+    is_hosted: bool,
     /// The number of each event so far, and the facts that its effects depend on.
     pub(super) numbers: Vec<u64>,
     causes: Vec<CauseState>,
@@ -138,7 +138,7 @@ impl Reader {
             return Ok(());
         }
         match (line.number(Field::Time).map(Instant::nanos), line.number(Field::Id)) {
-            (Some(at), Some(number)) if self.is_program => {
+            (Some(at), Some(number)) if self.is_hosted => {
                 let decoded = self.decode(line, at)?;
                 self.event(decoded.as_ref().unwrap_or(line), at, number)
             }
@@ -182,8 +182,8 @@ impl Reader {
         let unchecked = unchecked.filter_map(Value::as_str).map(str::to_owned).collect();
         self.recording.about =
             About { tool: text("tool"), scenario: text("scenario"), protocol: text("protocol"), seed, unchecked };
-        self.is_program = self.recording.about.protocol == "program";
-        self.decoder = self.is_program.then(|| new_decoder(self.is_streaming)).flatten();
+        self.is_hosted = self.recording.about.is_hosted();
+        self.decoder = self.is_hosted.then(|| new_decoder(self.is_streaming)).flatten();
         for (kind, nodes) in line["node-kinds"].as_object().into_iter().flatten() {
             let nodes = nodes.as_array().into_iter().flatten().filter_map(Value::as_str);
             self.recording.node_kinds.extend(nodes.map(|node| (node.to_owned(), kind.clone())));

@@ -104,7 +104,7 @@ impl Window {
         self.landmarks.get(next).is_some_and(|landmark| landmark.0.abs_diff(place.0) <= NEAR)
             || recording.lane(event.lane).kind == LaneKind::World
             || recording.kinds.word(event.kind) == "boot"
-            || recording.about.protocol == "program" && event.detail.contains("\"log: ")
+            || recording.about.is_hosted() && event.detail.contains("\"log: ")
     }
 }
 

@@ -15,6 +15,7 @@ use super::needed_faults::NeededFaults;
 use super::properties::add_properties_json;
 use super::summary::{Nondeterminism, Notice};
 use crate::Exit;
+use crate::hosted::is_hosted;
 use crate::text::grouped;
 
 /// The result of a hunt: a long search for unknown violations in several scenarios.
@@ -161,7 +162,7 @@ impl Hunted {
                 .iter()
                 .any(|found| found.protocol.split_once('/').is_some_and(|(name, _)| name == canary.protocol))
         };
-        self.canaries.iter().filter(move |it| it.protocol != "program" && (it.found.is_some() || !is_proven(it)))
+        self.canaries.iter().filter(move |it| !is_hosted(&it.protocol) && (it.found.is_some() || !is_proven(it)))
     }
 
     /// Findings that differ only in their cause share an item.

@@ -7,7 +7,7 @@ use super::checks::Checklist;
 use super::replay::{Expects, Replayed};
 use super::summary::Outcome;
 use crate::Exit;
-use crate::program::command;
+use crate::invocation::command;
 use crate::text::synopsis::Synopsis;
 
 /// The result of replaying saved cases.

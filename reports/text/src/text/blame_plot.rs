@@ -5,7 +5,7 @@ use std::iter;
 use shaketable_sim::base::time::{Instant, Span};
 
 use crate::cause::rounded;
-use crate::program::line_width;
+use crate::invocation::line_width;
 use crate::results::blame::{Blamed, Onset, Point};
 use crate::text::width;
 

@@ -3,7 +3,7 @@
 
 use shaketable_sim::base::sorted::Map;
 
-use crate::program::without_settings;
+use crate::invocation::without_settings;
 use crate::results::checks::Checklist;
 use crate::results::summary::{Outcome, Tested, totals};
 use crate::text::cells::labelled;

@@ -4,7 +4,7 @@ use std::iter::repeat_with;
 
 use super::columns::cut;
 use super::{Cell, Style, Tint, grouped, visible, width, wrapped};
-use crate::program::line_width;
+use crate::invocation::line_width;
 use crate::results::properties::is_missed;
 use crate::results::seed_counts::SeedOutcome;
 use crate::results::summary::{Outcome, Sought, Tested};

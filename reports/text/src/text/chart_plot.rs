@@ -5,7 +5,7 @@ use shaketable_sim::base::sort::CompactSort;
 use super::chart::Chart;
 use super::columns::{cut, padded};
 use super::{Style, Tint, width, wrapped};
-use crate::program::line_width;
+use crate::invocation::line_width;
 
 const WIDTH: usize = 110;
 

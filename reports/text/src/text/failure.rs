@@ -12,7 +12,8 @@ use super::screen::Screen;
 use super::synopsis::Synopsis;
 use super::{Style, counted, grouped, visible};
 use crate::cause::rounded;
-use crate::program::command;
+use crate::hosted::is_hosted;
+use crate::invocation::command;
 use crate::results::evidence::Evidence;
 use crate::results::properties::is_missed;
 use crate::results::summary::{Found, Nondeterminism, Notice, Outcome, Side, Tested, UndecidedShare, is_bound};
@@ -37,7 +38,7 @@ pub(super) fn violations<'a>(scenarios: &[&'a Tested], alone: bool) -> Vec<Viola
     for &scenario in scenarios.iter().filter(|scenario| scenario.is_told(alone)) {
         for found in &scenario.violations {
             let meaning = Meaning::of(scenario, found);
-            let is_shared = scenario.protocol != "program" && !is_bound(&found.signature);
+            let is_shared = !is_hosted(&scenario.protocol) && !is_bound(&found.signature);
             let is_same = |known: &&mut Violation<'_>| {
                 is_shared && known.meaning == meaning && known.is_about(&scenario.protocol, &found.signature)
             };

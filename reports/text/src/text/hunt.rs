@@ -17,6 +17,7 @@ use super::report_block::{Block, add_divergence};
 use super::screen::Screen;
 use super::verdict::what_held;
 use crate::Exit;
+use crate::hosted::is_hosted;
 use crate::results::hunt::{Canary, First, HuntFinding, Hunted, HuntedScenario};
 use crate::results::hunt_progress::Unreached;
 use crate::results::summary::Notice;
@@ -172,7 +173,7 @@ pub fn mark_of(finding: &HuntFinding) -> Mark {
 /// The sentence of a violation, its check and its cause.
 fn finding_heading(finding: &HuntFinding, style: Style) -> Block {
     let mut lines = finding.summary.iter().flat_map(|summary| summary.lines());
-    let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
+    let of = if is_hosted(&finding.protocol) { String::new() } else { format!(" of {}", finding.protocol) };
     let check = format!("{}{of}", finding.signature);
     let sentence = lines.next().map_or_else(|| format!("violation of {check}"), str::to_owned);
     let mut block = Block::finding(mark_of(finding), &sentence, style);

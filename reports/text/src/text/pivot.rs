@@ -6,7 +6,7 @@ use super::chart_plot::MARKS;
 use super::limits::name;
 use super::service::{ABSENT, ServiceTable};
 use super::{Cell, Style, Tint, visible};
-use crate::program::line_width;
+use crate::invocation::line_width;
 use crate::results::curves::{Answer, Curve, Point};
 
 const WIDTH: usize = 100;

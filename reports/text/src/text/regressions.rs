@@ -7,7 +7,7 @@ use super::replay::{faithfulness, sentence};
 use super::report_block::{Block, Next};
 use super::synopsis::Synopsis;
 use crate::Exit;
-use crate::program::command;
+use crate::invocation::command;
 use crate::results::regressions::{Case, Kept, Regressions};
 use crate::results::replay::{Expects, Judgement};
 use crate::text::{Cell, Style, Tint, counted, grouped, table};

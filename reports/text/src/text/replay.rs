@@ -17,7 +17,8 @@ use super::step_table::{WIDTH, step_table};
 use super::synopsis::Synopsis;
 use super::{Style, Tint, counted, failure, grouped, visible};
 use crate::cause::{Explanation, Request, explain, rounded};
-use crate::program::line_width;
+use crate::hosted::is_hosted;
+use crate::invocation::line_width;
 use crate::recording::Recording;
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
 use crate::results::replay_match::Faithful;
@@ -134,7 +135,7 @@ impl ReplayReport<'_> {
             let shown = recording.violation().and_then(|violation| violation.event);
             screen.data(shown.map_or_default(|event| states(recording, event, columns, style)));
         }
-        let is_split = self.replayed.protocol == "program" && self.recording.is_some();
+        let is_split = is_hosted(&self.replayed.protocol) && self.recording.is_some();
         let (shown, details) = if is_split { story::split(&violation.story) } else { (&violation.story[..], &[][..]) };
         screen.data(self.facts(details, style));
         Synopsis::of_story(&signature, shown, &[])
@@ -260,7 +261,7 @@ pub(crate) fn sentence(replayed: &Replayed) -> (Tint, String) {
     let recorded = &past.signature;
     let way = match past.faithful {
         Faithful::Exactly => "exactly as recorded",
-        _ if replayed.protocol == "program" || past.left.is_none() => "in a different run with the same faults",
+        _ if is_hosted(&replayed.protocol) || past.left.is_none() => "in a different run with the same faults",
         _ => "in an equivalent run",
     };
     match replayed.judgement() {

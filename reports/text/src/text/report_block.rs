@@ -3,7 +3,7 @@
 use super::columns::padded;
 use super::mark::Mark;
 use crate::cause::faults::without_defaults;
-use crate::program::line_width;
+use crate::invocation::line_width;
 use crate::results::nondeterminism::{Split, SplitPoint};
 use crate::text::{Style, Tint, counted, grouped, width, wrapped};
 

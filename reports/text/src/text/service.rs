@@ -8,7 +8,7 @@ use super::cells::{faint, labelled, plain, result_lines, total_width, with_resul
 use super::columns::padded;
 use super::notation::{Notation, Reading};
 use super::{Cell, Style, Tint, counted, grouped, table, visible, width};
-use crate::program::line_width;
+use crate::invocation::line_width;
 use crate::results::checks::Checklist;
 use crate::results::columns::Distribution;
 use crate::results::evidence::{Evidence, Gap};

@@ -80,7 +80,7 @@ fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
         let (was, value) = recording.before_and_after(change);
         observed |= default(change.field).is_some_and(|(_, default)| *default != value);
         let is_unreported = |value: &str| {
-            recording.about.protocol == "program" && default(change.field).is_some_and(|(_, default)| *default == value)
+            recording.about.is_hosted() && default(change.field).is_some_and(|(_, default)| *default == value)
         };
         let text = match was.filter(|was| changed && !is_unreported(was)) {
             Some(was) => format!("{} → {}", cut(was, LONGEST), cut(value, LONGEST)),

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use shaketable_sim::base::time::Span;
 
 use super::columns::width;
-use crate::program::line_width;
+use crate::invocation::line_width;
 
 /// Whether text has colours.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,7 +3,7 @@
 use shaketable_sim::base::time::Span;
 use shaketable_sim::result::{Coverage, FaultCounts};
 
-use crate::program::line_width;
+use crate::invocation::line_width;
 use crate::results::checks::Checklist;
 use crate::results::curves::{Curve, curves};
 use crate::results::summary::{Summary, Tested, totals};

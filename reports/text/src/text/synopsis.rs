@@ -9,6 +9,7 @@ use super::program_facts::facts;
 use super::report_block::Block;
 use super::{Style, Tint, counted, grouped, visible, width};
 use crate::cause::{self, Explanation, Lead, faults, rounded};
+use crate::hosted::HOSTED_PROTOCOL;
 use crate::recording::{Fate, Operation, Part, Place, Recording};
 use crate::story;
 
@@ -72,7 +73,7 @@ impl Synopsis {
     pub(super) fn of_explanation(recording: &Recording, explanation: &Explanation, story: &[String]) -> Synopsis {
         let signature = recording.violation().map_or("", |violation| &violation.signature);
         let mut synopsis = match recording.about.protocol.as_str() {
-            "program" => Synopsis::of_lead(signature, story),
+            HOSTED_PROTOCOL => Synopsis::of_lead(signature, story),
             _ => Synopsis::of_story(signature, story, &[]),
         };
         // The table of steps shows after which one a check has run.

@@ -14,7 +14,7 @@ use shaketable_core::registry::{Registry, by_cargo_or_path};
 use shaketable_core::scenario::tables::Tables;
 use shaketable_histories::models;
 use shaketable_reports::page::page;
-use shaketable_text::{Exit, call_program, limit_width};
+use shaketable_text::{Exit, limit_width, set_command_prefix};
 
 use crate::commands::dispatch::{Command, CommandLine, Extension, Session, parse, restarts};
 use crate::options::{Look, hints};
@@ -42,7 +42,7 @@ pub fn execute(mut registry: Registry, extension: Option<&dyn Extension>, words:
     let is_unoptimized = registry.is_unoptimized;
     let tables = tables(registry);
     models::register_own(tables.workloads, &tables.protocols[..tables.shipped]);
-    call_program(name.to_owned());
+    set_command_prefix(name.to_owned());
     terminal::width().into_iter().for_each(limit_width);
     let command_line = CommandLine { extension, has_demo: tables.protocol("raft").is_some() && tables.shipped > 0 };
     let command = || command_line.for_arguments(words).name(name).bin_name(name);

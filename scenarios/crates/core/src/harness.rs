@@ -10,7 +10,7 @@ use std::thread;
 
 use clap::{CommandFactory, FromArgMatches};
 use libtest_mimic::{Arguments, FormatSetting, Trial};
-use shaketable_text::{Exit, Style, call_program};
+use shaketable_text::{Exit, Style, set_command_prefix};
 
 use crate::cases::case_format;
 use crate::ci::{Options, ci};
@@ -41,7 +41,7 @@ pub fn filters(words: &[OsString]) -> Option<Vec<String>> {
 /// Within another harness, if a scenario fails or if there is none.
 #[track_caller]
 pub fn test(tables: Tables, called: String, words: &[OsString]) -> ExitCode {
-    call_program(called);
+    set_command_prefix(called);
     if is_nested() {
         return test_nested(tables);
     }

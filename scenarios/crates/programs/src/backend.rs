@@ -7,11 +7,12 @@ use shaketable_core::runtime::workers;
 use shaketable_core::scenario::backend::{Backend, Prepared, Reference};
 use shaketable_core::scenario::load::Included;
 use shaketable_core::scenario::tables::Tables;
-use shaketable_sim::param::{ParamError, Raw};
+use shaketable_sim::faults::FaultType;
+use shaketable_sim::param::{Entry, ParamError, Raw};
 
 use crate::compose::{self, build, images, secrets};
 use crate::prepare::{Needs, prepare};
-use crate::{implied, reference};
+use crate::{faults, implied, reference};
 
 /// The back end for Linux programs, and its commands.
 pub struct Programs;
@@ -38,6 +39,14 @@ impl Backend for Programs {
         }
         let needs = Needs { client: tables.needs_client, discovery: tables.needs_discovery };
         prepare(&revealed.root, file, text, needs, revealed.redaction(root))
+    }
+
+    fn faults(&self) -> &'static [FaultType] {
+        &faults::PROGRAM_FAULTS
+    }
+
+    fn validate_fault(&self, fault: &Entry, root: Option<&Raw>) -> Result<(), ParamError> {
+        faults::validate(fault, root)
     }
 
     fn add_help(&self, selection: &Selection, text: &str, tables: &Tables, errors: &mut [ParamError]) {

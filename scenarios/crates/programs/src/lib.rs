@@ -17,6 +17,7 @@
 //! - `decoders` find the requests and responses in packets.
 //! - `load` reads `[program]` into a `spec`.
 //! - `spec` is the plain data that describes programs.
+//! - `faults` declares the fault types that only programs support.
 //! - `keys` declares the keys of `[program]`.
 //!
 //! This crate is internal to Shaketable and has no stable API.
@@ -31,6 +32,7 @@ pub mod commands;
 mod compose;
 mod decoders;
 mod explain;
+mod faults;
 mod generator;
 mod hunt;
 mod implied;

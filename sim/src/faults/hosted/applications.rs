@@ -3,167 +3,8 @@
 //! The core only schedules them. Their [`FaultHandler`](crate::node::hosted::FaultHandler) knows
 //! the connections, names and processes.
 
-use super::{KILL, MAX_SEED, settle_seed};
-use crate::base::id::{Endpoint, NodeId};
-use crate::base::rng::Stream;
-use crate::faults::settle::{ends, nodes, settle, settle_node, whom};
-use crate::faults::{Action, FaultType};
-use crate::param::target::ClusterView;
-use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-
-const NODE: Param = whom("node", "the target nodes");
-
-const PEER: Param = Param {
-    name: "peer",
-    shape: Shape::Target,
-    default: DefaultValue::Absent,
-    doc: "only connections with these nodes or clients; any by default",
-};
-
-const CONNECTIONS: Param = Param {
-    name: "connections",
-    shape: Shape::Choice(&[("one", "a random connection of each node"), ("all", "every connection")]),
-    default: DefaultValue::Value(Literal::Text("one")),
-    doc: "which established connections are affected",
-};
-
-const SEED: Param = Param {
-    name: "seed",
-    shape: Shape::Count(0, MAX_SEED),
-    default: DefaultValue::Absent,
-    doc: "selects the connection or the process; random by default",
-};
-
-const REQUEST: Param = Param {
-    name: "request",
-    shape: Shape::Text,
-    default: DefaultValue::Absent,
-    doc: "only a request of this kind, such as \"SET\" or \"POST /orders/*\"; any by default",
-};
-
-const NTH: Param = Param {
-    name: "nth",
-    shape: Shape::Count(1, u64::MAX),
-    default: DefaultValue::Absent,
-    doc: "the n-th matching request since the fault began; 1 by default",
-};
-
-const AFTER_TEST: Param = Param {
-    name: "after-test",
-    shape: Shape::Text,
-    default: DefaultValue::Absent,
-    doc: "only requests between the suite's result of this test and its next result; \"\" selects those before the \
-          first result",
-};
-
-/// `random` must be the last.
-const DNS_ERRORS: &[(&str, &str)] = &[
-    ("timeout", "the name server does not respond until the fault ends"),
-    ("servfail", "the name server reports a temporary failure"),
-    ("nxdomain", "the name server reports that the name does not exist"),
-    ("random", "one of these, for the whole fault"),
-];
-
-pub(super) const RESET_CONNECTION: FaultType = FaultType {
-    name: "reset-connection",
-    doc: "resets established TCP connections of a program at both ends; both programs keep running",
-    params: &[NODE, CONNECTIONS, PEER, SEED],
-    instantaneous: true,
-    resolve: settle_connections,
-    action: |args, view| disturb(Disturbance::ResetConnection, args, view),
-};
-
-pub(super) const DROP_CONNECTION: FaultType = FaultType {
-    name: "drop-connection",
-    doc: "silently drops all packets of established TCP connections of a program; new connections work, and the \
-          dropped ones are reset when the fault ends",
-    instantaneous: false,
-    action: |args, view| disturb(Disturbance::DropConnection, args, view),
-    ..RESET_CONNECTION
-};
-
-pub(super) const LOSE_RESPONSE: FaultType = FaultType {
-    name: "lose-response",
-    doc: "drops the next response of a program, and resets its connection; the client cannot know that its request \
-          took effect",
-    params: &[NODE, PEER, REQUEST, NTH, AFTER_TEST],
-    instantaneous: false,
-    resolve: settle_peer,
-    action: |args, view| disturb(Disturbance::LoseResponse, args, view),
-};
-
-pub(super) const REFUSE_REQUEST: FaultType = FaultType {
-    name: "refuse-request",
-    doc: "drops the next request to a program, and resets its connection; the request has no effect",
-    action: |args, view| disturb(Disturbance::RefuseRequest, args, view),
-    ..LOSE_RESPONSE
-};
-
-pub(super) const FAIL_DNS: FaultType = FaultType {
-    name: "fail-dns",
-    doc: "fails a program's lookups of other machines' names",
-    params: &[
-        NODE,
-        Param {
-            name: "error",
-            shape: Shape::Choice(DNS_ERRORS),
-            default: DefaultValue::Value(Literal::Text("random")),
-            doc: "how the lookups fail",
-        },
-    ],
-    instantaneous: false,
-    resolve: settle_dns_error,
-    action: |args, view| disturb(Disturbance::FailDns(DnsError::of(args)), args, view),
-};
-
-pub(super) const CHANGE_ADDRESS: FaultType = FaultType {
-    name: "change-address",
-    doc: "stops a program, and restarts it with a new IP address when the fault ends; the old address becomes \
-          unreachable",
-    action: |args, view| disturb(Disturbance::ChangeAddress, args, view),
-    ..KILL
-};
-
-pub(super) const ROLLING_RESTART: FaultType = FaultType {
-    name: "rolling-restart",
-    doc: "gracefully restarts programs one after the other; each program gets an equal share of `for`, or 2s without \
-        that key, and is stopped for the first half of its share",
-    params: &[NODE],
-    instantaneous: false,
-    resolve: settle_node,
-    action: |args, view| disturb(Disturbance::RollingRestart, args, view),
-};
-
-pub(super) const KILL_CHILD: FaultType = FaultType {
-    name: "kill-child",
-    doc: "kills one child process of a program with SIGKILL; if the program then exits, it is restarted",
-    params: &[NODE, SEED],
-    instantaneous: true,
-    resolve: settle_seed,
-    action: |args, view| disturb(Disturbance::KillChild, args, view),
-};
-
-fn settle_peer(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
-    let mut args = settle_node(args, view, rng)?;
-    if args.get("peer").is_some() {
-        settle(&mut args, "peer", view, rng)?;
-    }
-    Some(args)
-}
-
-fn settle_connections(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
-    let args = settle_peer(args, view, rng)?;
-    if args.choice("connections") == "one" { settle_seed(&args, view, rng) } else { Some(args) }
-}
-
-fn settle_dns_error(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
-    let mut args = settle_node(args, view, rng)?;
-    if args.choice("error") == "random" {
-        let (error, _) = rng.pick(&DNS_ERRORS[..DNS_ERRORS.len() - 1])?;
-        args.set("error", Value::Choice(error));
-    }
-    Some(args)
-}
+use crate::base::id::NodeId;
+use crate::param::Args;
 
 /// How a lookup fails.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -174,16 +15,6 @@ pub enum DnsError {
     ServerFailure,
     /// `NXDOMAIN`.
     NoSuchName,
-}
-
-impl DnsError {
-    fn of(args: &Args) -> DnsError {
-        match args.choice("error") {
-            "timeout" => DnsError::Timeout,
-            "servfail" => DnsError::ServerFailure,
-            _ => DnsError::NoSuchName,
-        }
-    }
 }
 
 /// What an [`ApplicationFault`] does to each of its nodes.
@@ -212,11 +43,18 @@ pub struct RequestSelector {
 }
 
 impl RequestSelector {
+    /// The parameter of a fault with the kind of the request.
+    pub const KIND: &str = "request";
+    /// The parameter with its number.
+    pub const NTH: &str = "nth";
+    /// The parameter with the latest test.
+    pub const AFTER_TEST: &str = "after-test";
+
     /// Reads the parameters of a fault. Returns `None` if they select no particular request.
     pub fn of(args: &Args) -> Option<RequestSelector> {
-        let text = |param: &Param| args.get(param.name).map(|_| args.text(param.name).to_owned());
-        let nth = args.get(NTH.name).map(|_| args.count(NTH.name));
-        let (kind, after_test) = (text(&REQUEST), text(&AFTER_TEST));
+        let text = |name| args.get(name).map(|_| args.text(name).to_owned());
+        let nth = args.get(Self::NTH).map(|_| args.count(Self::NTH));
+        let (kind, after_test) = (text(Self::KIND), text(Self::AFTER_TEST));
         let is_stated = kind.is_some() || nth.is_some() || after_test.is_some();
         is_stated.then(|| RequestSelector { kind, nth: nth.unwrap_or(1), after_test })
     }
@@ -233,19 +71,4 @@ pub struct ApplicationFault {
     pub seed: Option<u64>,
     /// Without one, the next data in any protocol is a request or a response.
     pub request: Option<RequestSelector>,
-}
-
-fn disturb(what: Disturbance, args: &Args, view: &ClusterView<'_>) -> Action {
-    let machine = |end| match end {
-        Endpoint::Node(node) => node,
-        Endpoint::Client(client) => NodeId::at(view.nodes.len() + client.index()),
-    };
-    let peers = match args.get("peer") {
-        Some(_) => ends(args, "peer").into_iter().map(machine).collect(),
-        None => NodeId::all(view.nodes.len() + view.clients).collect(),
-    };
-    let selects_one = args.get("seed").is_some() && args.get("connections") != Some(&Value::Choice("all"));
-    let seed = selects_one.then(|| args.count("seed"));
-    let how = ApplicationFault { what, peers, seed, request: RequestSelector::of(args) };
-    Action::Application { nodes: nodes(args), how: Box::new(how) }
 }

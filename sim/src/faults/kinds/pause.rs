@@ -30,10 +30,11 @@ pub(super) const PAUSE: FaultType = FaultType {
             name: "only",
             shape: Shape::Choice(&[(
                 "processes",
-                "the kernel still accepts connections, acknowledges data and answers keepalives, as in `docker pause`",
+                "the kernel still accepts connections, acknowledges data and answers keepalives",
             )]),
             default: DefaultValue::Absent,
-            doc: "for programs: the part of the machine that stops; by default all of it, like a suspended virtual machine",
+            doc: "for programs: the part of the machine that stops; by default all of it, like a suspended virtual \
+                  machine. `docker pause` stops only the processes",
         },
     ],
     instantaneous: false,

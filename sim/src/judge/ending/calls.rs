@@ -27,7 +27,7 @@ impl Judge {
     /// Returns whether a requested check is still due. The end of the test commands moves it,
     /// possibly to an instant that has one.
     pub(crate) fn is_deadline(&self, cluster: &Cluster<'_>) -> bool {
-        let awaits_commands = cluster.programs.is_some_and(|programs| programs.awaits_test_commands());
+        let awaits_commands = cluster.hosted.is_some_and(|hosted| hosted.awaits_test_commands());
         self.ending.deadline == Some(cluster.now) && !(awaits_commands && cluster.has_lenient_bound())
     }
 

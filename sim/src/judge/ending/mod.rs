@@ -10,7 +10,7 @@
 //! that is checked at rest therefore finish there.
 //!
 //! A phase that has nothing to wait for takes no time. Only clients can compare the replicas of
-//! programs, so those rest in [rounds] of final reads. `calls` has the questions of the engine.
+//! hosted nodes, so those rest in [rounds] of final reads. `calls` has the questions of the engine.
 
 mod calls;
 mod rounds;
@@ -18,7 +18,7 @@ mod rounds;
 use super::convergence::{self, STEP};
 use super::output::{Draft, Output, Request};
 use super::recovery::{Party, Recovery, Rule};
-use super::{Checks, Cluster, elections, history, invariants, lost_writes, programs};
+use super::{Checks, Cluster, elections, history, hosted, invariants, lost_writes};
 use crate::base::time::{Instant, Span};
 use crate::check::{PropertyClass, Verdict, rules};
 use crate::plan::Plan;
@@ -96,7 +96,7 @@ impl Ending {
         let Some(heal) = cluster.heal else { return };
         if !cluster.has_lenient_bound() {
             self.schedule_deadline(output, heal.at + heal.within);
-        } else if cluster.programs.is_some() {
+        } else if cluster.hosted.is_some() {
             self.schedule_deadline(output, cluster.end);
             self.rounds.readiness_check = Some(heal.at + Span::nanos(cluster.recovery_bound().as_nanos() / 2));
         }
@@ -167,7 +167,7 @@ impl Ending {
         if at < cluster.end {
             return true;
         }
-        if cluster.programs.is_some() {
+        if cluster.hosted.is_some() {
             return !self.is_decided && self.next_round(&cluster, checks, output);
         }
         let cluster = output.advance_to_end(&cluster);
@@ -295,7 +295,7 @@ impl Ending {
         if have_stopped {
             rule.skip_pauses(cluster.end);
         }
-        if self.is_postponed && cluster.programs.is_some() {
+        if self.is_postponed && cluster.hosted.is_some() {
             self.count_extension(output);
         } else if !rule.has_owed_waits() {
             return false;
@@ -374,7 +374,8 @@ fn prolong(cluster: &Cluster<'_>, output: &mut Output, since: Instant) {
     output.request(Request::EndAt(cluster.end + STEP.max(Span::nanos(cluster.now.since(since).as_nanos() / 8))));
 }
 
-/// Runs the checks that need the whole run. `unmet` is a violation of programs at their deadline.
+/// Runs the checks that need the whole run. `unmet` is a violation of hosted nodes at their
+/// deadline.
 fn final_checks(cluster: &Cluster<'_>, checks: &mut Checks, output: &mut Output, unmet: Option<Finding>) -> Draft {
     let (plan, mut draft) = (cluster.plan, Draft::default());
     draft.add(plan, unmet);
@@ -397,7 +398,7 @@ fn final_checks(cluster: &Cluster<'_>, checks: &mut Checks, output: &mut Output,
     let has_history = class.map_or(!matches!(verdict, Verdict::Inconclusive(_)), PropertyClass::is_about_time);
     if has_history && plan.check.linearizable {
         let doubts_stall = class == Some(PropertyClass::Liveness)
-            && recovery.is_some_and(|recovery| programs::has_served_without_faults(cluster, recovery));
+            && recovery.is_some_and(|recovery| hosted::has_served_without_faults(cluster, recovery));
         for finding in history::check(cluster, output.is_cut_short(cluster)) {
             match finding {
                 Finding::Undecided(doubt) if doubts_stall => draft.add(plan, [Finding::Invalid(doubt)]),
@@ -414,6 +415,6 @@ fn final_checks(cluster: &Cluster<'_>, checks: &mut Checks, output: &mut Output,
             lost_writes::is_checked(plan).then(|| lost_writes::result(cluster, scope, checks.audit.period())),
         );
     }
-    programs::review(cluster, table, recovery.map(|recovery| recovery.scope.healed_at()), &mut draft);
+    hosted::review(cluster, table, recovery.map(|recovery| recovery.scope.healed_at()), &mut draft);
     draft
 }

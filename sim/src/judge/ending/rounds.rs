@@ -1,4 +1,4 @@
-//! The end of a run of programs, whose state only their clients and health checks can observe.
+//! The end of a run of hosted nodes, whose state only their clients and health checks can observe.
 //!
 //! Each *round* ends with the final reads and all checks. The first is the planned run. If more
 //! time may resolve a failed check, further rounds follow at doubling intervals until the bound.
@@ -10,8 +10,8 @@ use crate::base::time::{Instant, Span};
 use crate::check::lost_writes::LOST_WRITE;
 use crate::check::{CheckKind, Indecision, PropertyClass, PropertyId, Verdict, Violation};
 use crate::judge::convergence::STEP;
+use crate::judge::hosted::{missing_reads, read_window};
 use crate::judge::output::{Draft, Output, Request};
-use crate::judge::programs::{missing_reads, read_window};
 use crate::judge::recovery::Recovery;
 use crate::judge::{Checks, Cluster, describe, invariants};
 use crate::node::hosted::final_reads_start;
@@ -29,9 +29,9 @@ pub(super) struct Rounds {
     pub(super) start: Instant,
     /// A violation at its deadline, which a further round may resolve.
     pub(super) unmet: Option<Finding>,
-    /// When programs are next checked for readiness, if the run lasts that long.
+    /// When hosted nodes are next checked for readiness, if the run lasts that long.
     pub(super) readiness_check: Option<Instant>,
-    /// The finding that prevents a pass, because programs have recovered only after the bound.
+    /// The finding that prevents a pass, because hosted nodes have recovered only after the bound.
     late: Option<Finding>,
     /// The start of the first final reads that did not complete.
     reads_missing_since: Option<Instant>,

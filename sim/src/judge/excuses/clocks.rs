@@ -246,7 +246,7 @@ fn model_excuse(cluster: &Cluster<'_>, violation: &Violation) -> Option<Excuse> 
     errors.retain(|error| error.since <= until && !is_tolerated(cluster, Excess::Clock(error.node), violation));
     let first = errors.first()?.describe();
     let remedies = errors.iter().map(|error| error.remedy(model.drift, Ppm::ONE)).collect();
-    // The fault model of programs is our assumption, not a statement of their authors.
+    // The fault model of hosted nodes is our assumption, not a statement of their authors.
     if cluster.hosting().is_some_and(|hosting| !hosting.relies_on_clock) {
         let why = cluster.with_node_names(&first) + &and_more(", ", errors.len(), 1).unwrap_or_default();
         return Some(Excuse { why, remedies, only_explains: true });

@@ -215,7 +215,7 @@ fn degradation_excuse(cluster: &Cluster<'_>, scope: &Scope, violation: &Violatio
 /// Blames the network and the disks of a protocol, if they are too slow even without faults.
 fn slowness_excuse(cluster: &Cluster<'_>) -> Option<Excuse> {
     let (round_trip, timeout) = (cluster.plan.typical_round_trip(), cluster.protocol_timeout());
-    (cluster.programs.is_none() && round_trip > timeout).then(|| Excuse {
+    (cluster.hosted.is_none() && round_trip > timeout).then(|| Excuse {
         why: format!(
             "with `delay` in [network] and `sync` in [disk], a round trip takes about {round_trip} and outlasts \
              the protocol's timeout of {timeout}, so no recovery bound applies"

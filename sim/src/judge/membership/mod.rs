@@ -36,7 +36,7 @@ impl Membership {
         let mut others = declared.other_quorums();
         let required = cluster.kinds.iter().filter(|kind| kind.duty == Duty::Up);
         others.extend(required.map(|kind| VoterSet::majority(kind.members.iter().copied().collect())));
-        if let Some(sets) = cluster.programs.and_then(|programs| programs.operated_voter_sets()) {
+        if let Some(sets) = cluster.hosted.and_then(|hosted| hosted.operated_voter_sets()) {
             return Membership { voter_sets: vec![sets], others };
         }
         let mut asked = Vec::from_iter(cluster.nodes().filter(asked));

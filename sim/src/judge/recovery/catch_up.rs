@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::base::id::NodeId;
 use crate::judge::Cluster;
-use crate::judge::programs::indexes;
+use crate::judge::hosted::indexes;
 
 #[derive(Clone)]
 pub(super) struct CatchUp {
@@ -19,8 +19,9 @@ pub(super) struct CatchUp {
 impl CatchUp {
     /// Starts at the heal, from the logs of the healthy and connected nodes.
     pub(super) fn new(cluster: &Cluster<'_>, core: &BTreeSet<NodeId>) -> CatchUp {
-        let commit = if cluster.programs.is_some() {
-            // A program that restarts has logged no index yet, but the others must reach its last.
+        let commit = if cluster.hosted.is_some() {
+            // A hosted node that restarts has logged no index yet, but the others must reach its
+            // last.
             cluster.coverage.commits
         } else {
             core.iter().map(|&node| cluster.node(node).observation.commit).max().unwrap_or(0)
@@ -78,7 +79,7 @@ impl CatchUp {
                  heal; a server must also log its index at start-up and after installing a snapshot"
             ));
         }
-        if cluster.programs.is_some() {
+        if cluster.hosted.is_some() {
             return Some(format!(
                 "{node} has logged the applied index {applied}, but {commit} had been applied before the heal"
             ));

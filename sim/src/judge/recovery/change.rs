@@ -73,5 +73,5 @@ impl Change {
 /// may as well be lost, so it gets only the time of a start-up.
 pub(super) fn may_begin(cluster: &Cluster<'_>, scope: &Scope) -> bool {
     let time = cluster.startup_time().min(Span::nanos(cluster.recovery_bound().as_nanos() / 2));
-    cluster.programs.is_none() && cluster.now < scope.healed_at() + time && has_open_change(cluster)
+    cluster.hosted.is_none() && cluster.now < scope.healed_at() + time && has_open_change(cluster)
 }

@@ -79,8 +79,8 @@ pub(super) fn violation(cluster: &Cluster<'_>, recovery: &Recovery, overdue: Par
     for lines in [stalled.classes, stalled.clients, stalled.nodes, stalled.change] {
         story.extend(lines.into_iter().take(DESCRIBED));
     }
-    match cluster.programs {
-        Some(programs) => story.extend(programs.describe_operator()),
+    match cluster.hosted {
+        Some(hosted) => story.extend(hosted.describe_operator()),
         None if stalled.is_behind && recovery.catch_up.has_entries() && !cluster.has_applied() => {
             story.push("no node has ever applied an entry; return `applied` from `Node::observe`".to_owned());
         }

@@ -14,9 +14,9 @@ use std::collections::BTreeSet;
 
 use super::Cluster;
 use super::health::CutOff;
+use super::hosted::{self, indexes};
 use super::membership::Membership;
 use super::output::{Output, is_disabled};
-use super::programs::{self, indexes};
 use crate::base::id::{ClientId, Endpoint, NodeId};
 use crate::base::sorted::Set;
 use crate::base::time::{Instant, Span};
@@ -59,10 +59,10 @@ pub(super) struct Recovery {
 }
 
 /// Returns how long an unanswered attempt counts toward the bound, if the clients wait for longer.
-/// A few lost messages must not use up the bound. The connections of programs lose none.
+/// A few lost messages must not use up the bound. The connections of hosted nodes lose none.
 fn attempt_limit(cluster: &Cluster<'_>) -> Option<Span> {
     let limit = Span::nanos(cluster.recovery_bound().as_nanos() / MIN_ATTEMPTS).max(MIN_ATTEMPT_TIME);
-    (cluster.programs.is_none() && patience(&cluster.plan.clients) > limit).then_some(limit)
+    (cluster.hosted.is_none() && patience(&cluster.plan.clients) > limit).then_some(limit)
 }
 
 impl Recovery {
@@ -246,7 +246,7 @@ impl Recovery {
         self.release_clients(cluster, &core, &cut_off);
 
         let voters = self.scope.members().iter().copied().filter(|&node| membership.all_include(node));
-        let joining = cluster.programs.and_then(|programs| programs.joining_node());
+        let joining = cluster.hosted.and_then(|hosted| hosted.joining_node());
         let members = BTreeSet::from_iter(voters.chain(cluster.learners()).chain(joining));
         self.recovered = self.scope.required_nodes(cluster, &health, &cut_off, &members);
         for node in cluster.nodes() {
@@ -265,7 +265,7 @@ impl Recovery {
 
     fn release_clients(&mut self, cluster: &Cluster<'_>, core: &BTreeSet<NodeId>, cut_off: &CutOff) {
         let (now, bound) = (cluster.now, cluster.recovery_bound());
-        let reads_elsewhere = self.overdue(now).is_some() && programs::reads_only_outside(cluster, core);
+        let reads_elsewhere = self.overdue(now).is_some() && hosted::reads_only_outside(cluster, core);
         let Some(rule) = &mut self.rule else { return };
         for client in cluster.clients() {
             let state = cluster.client(client);
@@ -298,8 +298,8 @@ impl Recovery {
             rule.advance(Party::Node(node), cluster.now);
             rule.advance(Party::Change, cluster.now);
         }
-        // The consensus group of programs may consist of their coordinators.
-        let may_lag = if cluster.programs.is_some() { is_needed } else { is_member };
+        // The consensus group of hosted nodes may consist of their coordinators.
+        let may_lag = if cluster.hosted.is_some() { is_needed } else { is_member };
         let is_waiting = if may_lag {
             self.catch_up.is_behind(cluster, node) || self.campaigns.awaits_rejoin(cluster, node)
         } else {

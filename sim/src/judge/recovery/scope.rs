@@ -20,7 +20,7 @@ use crate::result::table::Finding;
 pub(in crate::judge) struct Scope {
     healed_at: Instant,
     has_ended_fault: bool,
-    /// The members at the heal, and the programs that have been added since.
+    /// The members at the heal, and the hosted nodes that have been added since.
     members: BTreeSet<NodeId>,
     /// The nodes that had lost data at the heal, and that no quorum therefore counts on.
     damaged: BTreeSet<NodeId>,

@@ -1,4 +1,4 @@
-//! Applies the rules of agreement and of equal states to the lines that programs log.
+//! Applies the rules of agreement and of equal states to the lines that hosted nodes log.
 
 use std::sync::Arc;
 

@@ -4,7 +4,7 @@
 //! nothing. `messages` records what each node has heard, and `entries` what each has stored.
 //! `quorums` demands that evidence; `decisions`, `reads` and `states` have the rules.
 //! `results` says which of them have compared anything. `logged` applies those that the log lines
-//! of programs allow.
+//! of hosted nodes allow.
 
 mod decisions;
 mod entries;
@@ -353,7 +353,7 @@ fn violation(rule: Rule, story: String, subject: Subject) -> Box<InvariantViolat
 
 /// Describes the violation of a rule after a step of this node.
 pub(super) fn finding(cluster: &Cluster<'_>, node: NodeId, mut found: InvariantViolation) -> Finding {
-    if cluster.programs.is_some() || !cluster.traits.is_built_in {
+    if cluster.hosted.is_some() || !cluster.traits.is_built_in {
         found.story += &format!("\n{}", elections::OPT_OUT);
     }
     let doc = Rule::named(found.property).map(|rule| rule.property().doc);

@@ -31,7 +31,7 @@ impl Evidence {
 /// Returns the results of the rules that the plan selects for a protocol.
 pub(in crate::judge) fn results(cluster: &Cluster<'_>, has_leaders: bool) -> Vec<Finding> {
     let (traits, rules) = (cluster.traits, cluster.declared().rules());
-    let could_declare_log = has_leaders && cluster.programs.is_none() && !traits.is_built_in && !traits.declares_log;
+    let could_declare_log = has_leaders && cluster.hosted.is_none() && !traits.is_built_in && !traits.declares_log;
     let mut results = Vec::new();
     for rule in Rule::ALL.into_iter().filter(|rule| cluster.plan.checks_rule(*rule)) {
         match rules.map(|rules| rules.why_open(cluster, rule)) {

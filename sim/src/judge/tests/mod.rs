@@ -1,8 +1,8 @@
 //! Table tests of each check, against a fake cluster.
 
 mod after_heal;
+mod hosted;
 mod overload;
-mod programs;
 mod rules;
 mod steps;
 

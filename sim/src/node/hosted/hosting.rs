@@ -1,6 +1,6 @@
 //! Hosted clients: each client has a machine of its own, which runs the protocol's node type.
 //!
-//! Real programs need this, because their client libraries speak the system's own protocol.
+//! Real servers need this, because their client libraries speak the system's own protocol.
 //! - The machine of client `i` is the node after the cluster's last, plus `i`. Its messages use the
 //!   client's links. No fault targets it.
 //! - It gets each operation once, at once, through `on_request`. The simulator never retries.
@@ -12,6 +12,7 @@ use crate::base::id::NodeId;
 use crate::base::rng::Seed;
 use crate::base::time::{Instant, Span};
 use crate::facts::Milestone;
+use crate::faults::FaultType;
 use crate::machine::clock::{Clock, initial_error};
 use crate::plan::{ClockPlan, Plan};
 
@@ -20,6 +21,8 @@ use crate::plan::{ClockPlan, Plan};
 pub struct Hosting {
     /// The names that reports use for the nodes.
     pub node_names: NodeNames,
+    /// The fault types that only such nodes support.
+    pub faults: &'static [FaultType],
     /// Replaces the milestones of the node type.
     pub milestones: &'static [Milestone],
     /// The milestone that some node must reach before clients start.
@@ -50,9 +53,13 @@ pub struct Hosting {
     pub unlists_exempt_nodes: bool,
     /// Whether a clock fault outside the fault model excuses a violation.
     pub relies_on_clock: bool,
+    /// Says how to raise `after_within`.
+    pub longer_after_help: &'static str,
+    /// Says how to keep the writes of the start-up from being lost.
+    pub synced_startup_help: &'static str,
 }
 
-/// How a node returns to a cluster of programs.
+/// How a node returns to a hosted cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Membership {
     /// It starts with its old data, and is then added.

@@ -1,13 +1,13 @@
-//! Hosted nodes: the interfaces between the world and nodes that run unmodified programs.
+//! Hosted nodes: the interfaces between the world and nodes whose code runs outside of it.
 
+mod events;
 mod fault_handler;
 mod hosting;
 mod node_names;
-mod programs;
 mod storage;
 
+pub use events::{AppliedLine, FinalState, HostedEvent, Outages, RunEnd, Standing, Unfinished};
 pub use fault_handler::FaultHandler;
 pub use hosting::{Hosting, Membership, NeededFor, Requirement, final_reads_start, initial_clock};
 pub use node_names::NodeNames;
-pub use programs::{AppliedLine, FinalState, Outages, ProgramEvent, RunEnd, Standing, Unfinished};
 pub use storage::{DiskCounts, PowerLoss, Storage};

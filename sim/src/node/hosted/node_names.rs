@@ -7,7 +7,7 @@ use crate::base::id::NodeId;
 pub struct NodeNames(pub &'static [&'static str]);
 
 impl NodeNames {
-    /// Replaces the node ids in a text by names. The text must not contain a program's output.
+    /// Replaces the node ids in a text by names. The text must not contain a node's output.
     pub fn apply(self, text: &str) -> String {
         let is_separator = |letter: char| !letter.is_alphanumeric() && !matches!(letter, '-' | '_');
         let mut named = String::new();

@@ -1,6 +1,6 @@
 //! Nodes that keep their data in files, instead of the simulator's journal.
 
-use super::programs::{Outages, RunEnd, Unfinished};
+use super::events::{Outages, RunEnd, Unfinished};
 use crate::base::id::NodeId;
 use crate::base::rng::Stream;
 use crate::base::time::{Instant, Ppm};
@@ -32,17 +32,17 @@ pub trait Storage {
     /// Damages the data at this place, from the next boot on.
     fn corrupt(&self, place: Ppm, misdirected: bool);
 
-    /// Returns whether the program of its machine is a job that has completed.
+    /// Returns whether the process of its machine is a job that has completed.
     fn has_completed(&self) -> bool {
         false
     }
 
-    /// Returns why the program of its machine keeps the run from passing, if it does.
+    /// Returns why the process of its machine keeps the run from passing, if it does.
     fn unfinished(&self, _: RunEnd) -> Option<Unfinished> {
         None
     }
 
-    /// Tells the programs of its cluster which faults are in force.
+    /// Tells the nodes of its cluster which faults are in force.
     fn set_outages(&self, _: Outages) {}
 
     /// Stops the processes of its machine while its kernel keeps running, or resumes them.

@@ -33,7 +33,7 @@ impl Waits {
         }
         figures.set("downtime", None, sample.downtime);
         // The clients may have noticed the end of the start-up much later.
-        let ready = if self.settings.has_programs { interval.start } else { self.failovers.first.unwrap_or_default() };
+        let ready = if self.settings.is_hosted { interval.start } else { self.failovers.first.unwrap_or_default() };
         let time = interval.end.since(ready.min(interval.start));
         if let Some(down) = ratio(sample.downtime.as_nanos(), time.as_nanos(), MILLION) {
             figures.set("uptime", None, MILLION - down);

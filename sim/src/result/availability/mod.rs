@@ -81,7 +81,7 @@ pub(crate) struct Settings {
     /// Whether a client sends its next request only after a response.
     pub(crate) is_closed_loop: bool,
     /// Whether only a success shows that the nodes have started.
-    pub(crate) has_programs: bool,
+    pub(crate) is_hosted: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -149,7 +149,7 @@ impl Settings {
             give_up: clients.give_up,
             travel: plan.travel_time(),
             is_closed_loop: false,
-            has_programs: false,
+            is_hosted: false,
         }
     }
 }

@@ -16,7 +16,7 @@ fn follow(timeline: &str, end: u64) -> Waits {
         give_up: timeout,
         travel,
         is_closed_loop: false,
-        has_programs: false,
+        is_hosted: false,
     };
     let mut waits = Waits::new(settings);
     for (now, letter) in (0..).map(Instant::nanos).zip(timeline.chars()) {

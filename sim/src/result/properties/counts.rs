@@ -6,13 +6,13 @@ use super::{MAX_PROPERTIES, PropertyEvent, PropertyKind, PropertyState};
 use crate::result::coverage::Coverage;
 use crate::result::total::{Total, totals};
 
-/// What a program has stated about a property.
+/// What a hosted node has stated about a property.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Declaration {
     /// The kind.
     pub kind: PropertyKind,
-    /// The location in the program's source. It may be empty.
+    /// The location in the node's source. It may be empty.
     pub location: String,
 }
 
@@ -56,7 +56,7 @@ pub struct PropertySummary<'a> {
     pub name: &'a str,
     /// `None` if no run has declared it.
     pub kind: Option<PropertyKind>,
-    /// The location in the program's source. It may be empty.
+    /// The location in the node's source. It may be empty.
     pub location: &'a str,
     counts: &'a PropertyCounts,
 }

@@ -1,4 +1,4 @@
-//! Properties that programs report during a run: assertions, log patterns and test commands.
+//! Properties that hosted nodes report during a run: assertions, log patterns and test commands.
 //!
 //! A node reports [`PropertyEvent`]s. The core turns them into verdicts and milestones, and counts
 //! them in the run's coverage, from which reports read a [`PropertySummary`] for each name.
@@ -71,7 +71,7 @@ impl PropertyKind {
     }
 }
 
-/// What a program reports about a property. Each state but guidance also declares the property.
+/// What a hosted node reports about a property. Each state but guidance also declares the property.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum PropertyState {
     /// The property exists.

@@ -4,7 +4,7 @@
 use crate::base::id::{ClientId, NodeId};
 use crate::base::time::Instant;
 use crate::faults::hosted::Control;
-use crate::judge::programs::awaits_verification;
+use crate::judge::hosted::awaits_verification;
 use crate::node::hosted::{Standing, Unfinished};
 use crate::world::Core;
 
@@ -52,7 +52,8 @@ impl Core<'_> {
         match hosted.after {
             After::NotStarted | After::Running(_) => Some(Unfinished::Waiting),
             After::Expired => Some(Unfinished::Inconclusive(format!(
-                "the command `after` did not end within {within}; set `within` in [program.test]"
+                "the command `after` did not end within {within}; {}",
+                hosted.settings.longer_after_help
             ))),
             After::Ended => None,
         }

@@ -25,7 +25,7 @@ impl Core<'_> {
         let Some(handler) = self.nodes().fault_handler() else { return 0 };
         let effects = nodes.iter().map(|&node| handler.begin(applied, node, how)).sum();
         match how.what {
-            Disturbance::ChangeAddress => _ = self.stop_programs(nodes, &Control::Terminate, applied),
+            Disturbance::ChangeAddress => _ = self.stop_processes(nodes, &Control::Terminate, applied),
             Disturbance::RollingRestart => self.push(self.now, Event::RollingStep { applied, step: 0 }),
             Disturbance::KillChild => nodes.iter().for_each(|&node| self.note_restart(node)),
             _ => {}
@@ -37,11 +37,11 @@ impl Core<'_> {
     pub(in crate::world) fn end_application_fault(&mut self, applied: usize, nodes: Vec<NodeId>) {
         let Some(handler) = self.nodes().fault_handler() else { return };
         handler.end(applied);
-        self.restart_programs(nodes, applied);
+        self.restart_processes(nodes, applied);
         self.wake_disturbed_machines();
     }
 
-    /// Returns the verdict, to which programs add their stacks, blocked calls and lost writes.
+    /// Returns the verdict, to which hosted nodes add their stacks, blocked calls and lost writes.
     pub(in crate::world) fn explained_verdict(&mut self) -> Verdict {
         let mut verdict = self.judge.get_mut().verdict();
         if let (Verdict::Violation(violation), true) = (&mut verdict, self.hosted.is_some()) {
@@ -72,7 +72,7 @@ impl Core<'_> {
     fn wake_disturbed_machines(&mut self) {
         let Some(handler) = self.nodes().fault_handler() else { return };
         for machine in handler.machines_to_wake() {
-            self.wake_programs(machine);
+            self.wake_processes(machine);
         }
     }
 
@@ -88,9 +88,9 @@ impl Core<'_> {
         // Rounding up leaves the end of a fault with `for` to its own event.
         let interval = fault.lasting.map_or(DEFAULT_STEP, |whole| Span::nanos(whole.as_nanos().div_ceil(steps)));
         if step % 2 == 1 {
-            self.restart_programs(vec![node], applied);
+            self.restart_processes(vec![node], applied);
         } else if self.machines[node.index()].up && !self.protected_nodes(fault.kind).contains(&node) {
-            self.stop_programs(&[node], &Control::Terminate, applied);
+            self.stop_processes(&[node], &Control::Terminate, applied);
             self.injector.acted(applied);
         }
         self.announce_outages();

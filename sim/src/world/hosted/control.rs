@@ -1,4 +1,4 @@
-//! Stops and restarts the programs of hosted nodes, and runs operator commands.
+//! Stops and restarts the processes of hosted nodes, and runs operator commands.
 
 use crate::base::id::NodeId;
 use crate::faults::hosted::{AWAIT_DEPENDENCIES, Control};
@@ -22,7 +22,7 @@ impl Core<'_> {
         count
     }
 
-    pub(in crate::world) fn stop_programs(&mut self, nodes: &[NodeId], control: &Control, fault: usize) -> u64 {
+    pub(in crate::world) fn stop_processes(&mut self, nodes: &[NodeId], control: &Control, fault: usize) -> u64 {
         for node in nodes {
             let machine = &mut self.machines[node.index()];
             machine.stopped.extend(machine.up.then_some(fault));
@@ -31,8 +31,8 @@ impl Core<'_> {
         self.send_control(nodes, control.clone())
     }
 
-    /// Restarts the programs that only this fault keeps stopped.
-    pub(in crate::world) fn restart_programs(&mut self, mut nodes: Vec<NodeId>, fault: usize) {
+    /// Restarts the nodes that only this fault keeps stopped.
+    pub(in crate::world) fn restart_processes(&mut self, mut nodes: Vec<NodeId>, fault: usize) {
         nodes.retain(|node| {
             let stopped = &mut self.machines[node.index()].stopped;
             let was_last = *stopped == [fault];

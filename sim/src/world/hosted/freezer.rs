@@ -1,4 +1,4 @@
-//! Pauses the processes of a hosted node while its kernel runs, as `docker pause` and `SIGSTOP` do.
+//! Pauses the processes of a hosted node while its kernel runs, as `SIGSTOP` does.
 //!
 //! Packets and timers still reach such a node, and it runs only its network stack for them.
 //! Instructions for its processes wait, as in a pause of the whole machine.
@@ -24,7 +24,7 @@ impl Core<'_> {
         frozen.retain(|other| *other != fault);
         if was_last {
             self.set_frozen(node, false);
-            self.wake_programs(node);
+            self.wake_processes(node);
         }
         was_last
     }

@@ -1,4 +1,4 @@
-//! The state and the rules of a run of programs, whose clients have machines of their own: see
+//! The state and the rules of hosted nodes, whose clients have machines of their own: see
 //! [`Hosting`].
 
 use super::clients::Client;
@@ -7,8 +7,8 @@ use super::{Core, Event};
 use crate::base::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::base::time::Instant;
 use crate::facts::VoterSet;
-use crate::judge::Programs;
-use crate::judge::programs::AppliedIndexes;
+use crate::judge::HostedNodes;
+use crate::judge::hosted::AppliedIndexes;
 use crate::machine::network::Route;
 use crate::node::hosted::{Hosting, final_reads_start};
 use crate::plan::Plan;
@@ -17,16 +17,16 @@ mod after;
 mod applications;
 mod commands;
 mod control;
+mod events;
 mod final_reads;
 mod freezer;
 mod operator;
 mod pace;
-mod programs;
 mod sites;
 mod storage;
 mod storm;
 
-/// Everything that the core knows about programs.
+/// Everything that the core knows about hosted nodes.
 #[derive(Clone)]
 pub(super) struct Hosted {
     settings: Hosting,
@@ -40,7 +40,7 @@ pub(super) struct Hosted {
     read_back_since: Option<Instant>,
     power_losses: storage::PowerLosses,
     starts: Vec<after::Start>,
-    /// The end of the period without faults that a program has requested.
+    /// The end of the period without faults that a hosted node has requested.
     quiet_until: Instant,
     overtime_since: Option<Instant>,
     sites: sites::SiteCounts,
@@ -67,7 +67,7 @@ impl Hosted {
     }
 }
 
-impl Programs for Hosted {
+impl HostedNodes for Hosted {
     fn hosting(&self) -> &Hosting {
         &self.settings
     }
@@ -110,14 +110,14 @@ impl Programs for Hosted {
 }
 
 impl Core<'_> {
-    /// Returns `None` unless the nodes are programs.
+    /// Returns `None` unless the nodes are hosted.
     #[inline]
     pub(super) fn hosting(&self) -> Option<Hosting> {
         self.hosted.as_ref().map(|hosted| hosted.settings)
     }
 
     fn hosted_mut(&mut self) -> &mut Hosted {
-        self.hosted.as_mut().expect("the nodes are programs")
+        self.hosted.as_mut().expect("the nodes are hosted")
     }
 
     /// Returns the link between two machines.
@@ -186,7 +186,7 @@ impl Core<'_> {
         }
     }
 
-    /// Adds a note of a node to the trace. The log lines of a program are part of the digest.
+    /// Adds a note of a node to the trace. The log lines of a hosted node are part of the digest.
     #[inline(never)]
     pub(super) fn node_note(&mut self, node: NodeId, text: String) {
         if self.hosted.is_some() {

@@ -1,4 +1,4 @@
-//! Changes the members of a cluster of programs, one node at a time, as an operator would.
+//! Changes the members of a hosted cluster, one node at a time, as an operator would.
 //!
 //! A step repeats the scenario's command until it succeeds. A failed attempt may still have taken
 //! effect, so the cluster needs a quorum of both the old and the new members until then. A running
@@ -107,7 +107,7 @@ impl Core<'_> {
         self.operator_mut().step.as_mut().expect("a step is in progress")
     }
 
-    pub(in crate::world) fn has_removed_programs(&self) -> bool {
+    pub(in crate::world) fn has_removed_hosted_nodes(&self) -> bool {
         self.operator().is_some_and(|operator| operator.members != self.cluster().replicas())
     }
 

@@ -28,7 +28,7 @@ impl Core<'_> {
         own.into_iter().chain(longest).min().map_or(free, |since| free + pause(since.max(heal.at + heal.within)))
     }
 
-    /// Lets the programs show that the run is waiting for a recovery.
+    /// Lets the hosted nodes show that the run is waiting for a recovery.
     pub(in crate::world) fn report_overtime(&self) {
         let judge = self.judge.borrow();
         let Some(healed_at) = judge.healed_at().filter(|_| self.hosted.is_some() && judge.is_extended()) else {

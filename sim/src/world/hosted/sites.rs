@@ -1,4 +1,4 @@
-//! Follows the crash sites that programs reach: for triggers, as states, and for a hunt's list.
+//! Follows the crash sites that hosted nodes reach: for triggers, as states, and for a hunt's list.
 
 use crate::base::digest::digest_of;
 use crate::base::id::NodeId;

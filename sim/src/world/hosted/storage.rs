@@ -62,7 +62,7 @@ impl Core<'_> {
     pub(in crate::world) fn crash_storage(&mut self, node: NodeId, keep: DiskAfterCrash) {
         self.update_storage(node);
         match self.nodes().storage(node).map_or(Ok(Vec::new()), |storage| storage.disconnect()) {
-            Ok(others) => others.into_iter().for_each(|other| self.wake_programs(other)),
+            Ok(others) => others.into_iter().for_each(|other| self.wake_processes(other)),
             Err(why) => return self.abort(Abort::CannotSimulate, format!("{} {node}: {why}", Abort::CannotSimulate)),
         }
         let now = self.machines[node.index()].clock.read_monotonic(self.now);
@@ -88,7 +88,8 @@ impl Core<'_> {
             self.note_loss(node, fault, LossCause::IgnoredSyncs(loss.promised));
         }
         self.show_effect(|| LossEffect { loses: node, unsynced: loss.operations.clone(), durable: 0, torn: loss.torn });
-        let (now, lines) = (self.now, describe(&self.with_node_names(&node.to_string()), self.now, &loss));
+        let help = self.hosted_mut().settings.synced_startup_help;
+        let (now, lines) = (self.now, describe(&self.with_node_names(&node.to_string()), self.now, &loss, help));
         let losses = &mut self.hosted_mut().power_losses;
         if loss.from_startup > 0 {
             losses.first_in_startup.get_or_insert(now);
@@ -133,13 +134,13 @@ impl Core<'_> {
     }
 }
 
-fn describe(node: &str, at: Instant, loss: &PowerLoss) -> Vec<String> {
+fn describe(node: &str, at: Instant, loss: &PowerLoss, startup_help: &str) -> Vec<String> {
     let PowerLoss { model, operations, .. } = loss;
     let mut lines = vec![format!("a power loss of {node} at {at} undid these file operations ({model} model):")];
     lines.extend(operations.iter().take(SHOWN_OPERATIONS).map(|operation| format!("  {operation}")));
     lines.extend(and_more("  ", operations.len(), SHOWN_OPERATIONS).map(|more| more + ", listed in the trace"));
     if loss.from_startup > 0 {
-        lines.push("this includes writes of the start-up; `sync-startup = true` in [program] keeps those".to_owned());
+        lines.push(format!("this includes writes of the start-up; {startup_help}"));
     }
     lines
 }

@@ -1,4 +1,4 @@
-//! Detects message storms between programs, whose events are too slow for the other limits.
+//! Detects message storms between hosted nodes, whose events are too slow for the other limits.
 //!
 //! The volume of traffic does not identify a storm, but its causes do. A *cascade* is a message
 //! with all messages that nodes send in direct response to it, transitively. A flood or a round of
@@ -31,7 +31,7 @@ const PER_LATENCY: u64 = 2;
 /// A lower latency counts as this one, because endless cascades would cost too much.
 const MIN_LATENCY: Span = Span::millis(8);
 
-/// A program's response takes several events, because its machine runs in slices. It ends after
+/// A hosted node's response takes several events, because its machine runs in slices. It ends after
 /// this long without a message, which is more than a slice and less than the default timer slack.
 const RESPONSE_GAP: Span = Span::micros(400);
 
@@ -56,7 +56,7 @@ struct Response {
     sent: Map<NodeId, usize>,
 }
 
-/// Programs cannot be copied, so no two runs share a cascade.
+/// Hosted nodes cannot be copied, so no two runs share a cascade.
 #[derive(Clone, Default)]
 pub(super) struct Storm {
     limit: u64,

@@ -98,7 +98,7 @@ impl Core<'_> {
             let traffic = self.network.traffic(node);
             self.add_utilization(node, load, traffic, figures);
             let bytes = traffic.into_iter().flat_map(|it| [("bytes-sent", it.sent), ("bytes-received", it.received)]);
-            // The responses of programs pass through the machines of their clients.
+            // The responses of hosted nodes pass through the machines of their clients.
             for (name, count) in bytes.chain(self.hosted.is_none().then_some(("served", served))) {
                 [Some(Endpoint::Node(node)), None].into_iter().for_each(|of| figures.add(name, of, count));
             }

@@ -17,12 +17,12 @@ use crate::world::nodes::Nodes;
 use crate::world::operations::Operations;
 
 /// Returns the waits of a run that has yet to start.
-pub(in crate::world) fn new_waits(plan: &Plan, operations: &dyn Operations, has_programs: bool) -> Waits {
+pub(in crate::world) fn new_waits(plan: &Plan, operations: &dyn Operations, is_hosted: bool) -> Waits {
     let mut settings = Settings::new(plan);
     let first = OpId { client: ClientId::at(0), seq: 1 };
     settings.is_closed_loop =
         !plan.clients.open && plan.clients.count > 0 && operations.turn(first) == NextRequest::Paced;
-    settings.has_programs = has_programs;
+    settings.is_hosted = is_hosted;
     if operations.has_final_reads() {
         settings.end = settings.end.min(final_reads_start(plan));
     }
@@ -45,7 +45,7 @@ impl Core<'_> {
     /// A request has reached a running node. It counts only if a redirect could reach its client.
     #[inline]
     pub(in crate::world) fn measure_request(&mut self, id: RequestId, node: NodeId) {
-        // A program may get its request on the machine of a client, which has no such link.
+        // A hosted node may get its request on the machine of a client, which has no such link.
         let can_respond = || self.hosted.is_some() || self.network.is_passable(Route::answer(node, id.op.client));
         if self.is_awaited(id) && can_respond() {
             self.waits.deliver(id.op.client, node, id.attempt > 1, self.now);

@@ -89,9 +89,9 @@ impl<'a, N: Node> Typed<'a, N> {
             events.iter().for_each(|event| core.on_property(node, event));
         }
         if !N::COPYABLE
-            && let Some(events) = self.processes[node.index()].state.as_deref_mut().and_then(N::take_program_events)
+            && let Some(events) = self.processes[node.index()].state.as_deref_mut().and_then(N::take_hosted_events)
         {
-            events.into_iter().for_each(|event| core.on_program_event(node, event));
+            events.into_iter().for_each(|event| core.on_hosted_event(node, event));
         }
         if let Stop::Done | Stop::Paused | Stop::Disk(_) = stop {
             self.observe(core, node);

@@ -113,7 +113,7 @@ impl<N: Node> Typed<'_, N> {
     fn check_restart(&mut self, core: &Core<'_>, node: NodeId) {
         let (process, machine) = (&self.processes[node.index()], &core.machines[node.index()]);
         let writes = |effect: &EffectOf<N>| matches!(effect, Effect::Write(_) | Effect::Compact(_));
-        // The boot of tasks or programs is not complete in one step, and may use shared state.
+        // The boot of tasks or hosted nodes is not complete in one step, and may use shared state.
         if !N::COPYABLE
             || machine.disk.has_damage()
             || process.awaiting_sync.iter().chain(&process.interrupted).any(writes)

@@ -2,6 +2,7 @@
 //! findings, and the verdict.
 
 use crate::Exit;
+use crate::hosted::is_hosted;
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined};
 use crate::results::evidence::Evidence;
@@ -54,7 +55,7 @@ impl Checklist {
             let signature = regressions::signature(case);
             let is_same = |it: &mut failure::Violation<'_>| {
                 let protocol = &case.replayed.protocol;
-                it.is_bad() && protocol != "program" && signature.as_ref().is_some_and(|own| it.is_about(protocol, own))
+                it.is_bad() && !is_hosted(protocol) && signature.as_ref().is_some_and(|own| it.is_about(protocol, own))
             };
             let places = Vec::from_iter(violations.extract_if(.., is_same).flat_map(|it| it.places()));
             regressions::block(case, &places, details, style)

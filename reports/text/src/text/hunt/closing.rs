@@ -6,6 +6,7 @@ use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect, RemarkKi
 
 use super::{is_to_review, unusable_runs, verdict};
 use crate::Exit;
+use crate::hosted::is_hosted;
 use crate::results::evidence::Evidence;
 use crate::results::hunt::{Hunted, HuntedScenario};
 use crate::results::hunt_progress::ListProgress;
@@ -159,7 +160,7 @@ fn remarks(hunted: &Hunted) -> Vec<Note> {
                 _ if gap.effect == RemarkEffect::LeavesTrials => hunted.remaining_runs == 0,
                 _ if gap.effect.prevents_pass() => true,
                 // The failure of a protocol comes first.
-                _ if hunted.exit() == Exit::Violation && scenario.protocol != "program" => false,
+                _ if hunted.exit() == Exit::Violation && !is_hosted(&scenario.protocol) => false,
                 // Generated faults always leave some runs without service.
                 RemarkKind::IncompleteWorkload => coverage.evidence.workload_completed <= coverage.evidence.passed / 2,
                 // Any other hunt may have ended early, and has a more urgent next step.

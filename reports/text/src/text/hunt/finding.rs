@@ -2,6 +2,7 @@
 
 use super::is_to_review;
 use crate::cause::faults;
+use crate::hosted::is_hosted;
 use crate::results::hunt::HuntFinding;
 use crate::text::mark::Mark;
 use crate::text::program_facts::{brief, facts};
@@ -34,7 +35,7 @@ impl Synopsis {
     /// Returns the report on a finding, and an empty line.
     pub fn text(&self, finding: &HuntFinding, style: Style) -> String {
         let mark = if is_to_review(finding) { Mark::Review } else { Mark::Fail };
-        let first = finding.first.as_ref().filter(|_| finding.protocol != "program");
+        let first = finding.first.as_ref().filter(|_| !is_hosted(&finding.protocol));
         let found = Vec::from_iter(first.map(|first| format!("{}, seed {}", first.scenario, finding.seed)));
         with_links(self.block(mark, &finding.signature, &found, style), finding)
     }

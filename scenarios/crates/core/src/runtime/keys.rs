@@ -3,7 +3,7 @@
 use shaketable_sim::param::{Args, Param, Shape, Value};
 
 /// The name of the protocol, and of its table.
-pub const PROGRAM: &str = "program";
+pub const PROGRAM: &str = shaketable_text::hosted::HOSTED_PROTOCOL;
 
 /// The key of `[program]` that lets a workload outlast the duration.
 pub const WAIT_FOR_WORKLOAD: &str = "wait-for-workload";

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::param::{Args, Param, ParamError, Raw};
+use shaketable_sim::faults::FaultType;
+use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw};
 use shaketable_sim::protocol::ProtocolType;
 
 use super::generator::Generator;
@@ -29,6 +30,15 @@ pub trait Backend: Sync {
     /// # Errors
     /// All mistakes in the back end's table, or why the host cannot run such nodes.
     fn prepare(&self, root: &Raw, file: &Path, text: &str, tables: &Tables) -> Result<Prepared, Vec<ParamError>>;
+
+    /// Returns the fault types that only its nodes support.
+    fn faults(&self) -> &'static [FaultType];
+
+    /// Checks a fault of such a type. `root` is its scenario, if that has the back end's nodes.
+    ///
+    /// # Errors
+    /// If the fault cannot take effect.
+    fn validate_fault(&self, fault: &Entry, root: Option<&Raw>) -> Result<(), ParamError>;
 
     /// Adds help to the errors of a scenario that includes other files.
     fn add_help(&self, selection: &Selection, text: &str, tables: &Tables, errors: &mut [ParamError]);

@@ -6,7 +6,6 @@
 
 use shaketable_sim::facts::Milestone;
 use shaketable_sim::faults::FaultType;
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::param::{DefaultValue, Literal, Param, Shape};
 use shaketable_sim::plan::bound::{FIGURE_BOUNDS, MAX_LATENCY, MAX_OUTAGE};
 use shaketable_sim::plan::sequence::{ITEM, SEQUENCE};
@@ -120,9 +119,14 @@ impl Tables {
         self.faults.iter().find(|fault| fault.name == name)
     }
 
-    /// Returns all kinds of faults, with those of programs. A custom fault hides one of the latter.
+    /// Returns the kinds of faults that only the nodes of the back end support.
+    pub(crate) fn backend_faults(&self) -> &'static [FaultType] {
+        self.backend.map_or_default(Backend::faults)
+    }
+
+    /// Returns all kinds of faults, with those of the back end, which a custom fault hides.
     pub fn all_faults(&self) -> impl Iterator<Item = &'static FaultType> {
-        self.faults.iter().chain(HOSTED_FAULTS.iter().filter(|kind| self.fault(kind.name).is_none()))
+        self.faults.iter().chain(self.backend_faults().iter().filter(|kind| self.fault(kind.name).is_none()))
     }
 
     /// Returns the workload with this name. The protocol's own workloads come first.

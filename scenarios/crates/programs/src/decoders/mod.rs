@@ -22,12 +22,16 @@ mod tap;
 #[cfg(test)]
 mod tests;
 
+use shaketable_text::cause::faults::register_faults;
 use shaketable_text::traffic::register_decoder;
+
+use crate::faults::PROGRAM_FAULTS;
 
 pub(crate) use packet::{dotted, omit_payload, write_payload};
 
 /// Lets this process read the traces of programs.
 pub(crate) fn register() {
+    register_faults(&PROGRAM_FAULTS);
     register_decoder(|forgets_events| Box::new(tap::Tap::new(forgets_events)));
 }
 

@@ -7,13 +7,13 @@ use shaketable_core::scenario::auto::sample::{log_uniform, multiple, percent, sc
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::rng::{Delay, Stream};
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::swarm::FaultModel;
 
 use super::{has_services, may_generate, nearest_window};
+use crate::faults::PROGRAM_FAULTS;
 
 /// A fault type with its weight and its parameters besides `node`.
 pub(super) type Choice = (u32, &'static str, &'static [(&'static str, &'static str)]);
@@ -70,7 +70,7 @@ pub(super) struct Builder<'a> {
 }
 
 pub(super) fn planned(name: &str, node: &str, params: &[(&'static str, &str)]) -> Option<PlannedFault> {
-    let kind = FAULTS.iter().chain(&HOSTED_FAULTS).find(|kind| kind.name == name)?;
+    let kind = FAULTS.iter().chain(&PROGRAM_FAULTS).find(|kind| kind.name == name)?;
     let mut fault = PlannedFault::generated(kind, &[params, &[("node", node)]].concat());
     if fault.args.get("max-down").is_some() && !loses_disk(&fault) {
         fault.args.set("max-down", Value::Choice("any"));

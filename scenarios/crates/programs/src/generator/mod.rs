@@ -46,7 +46,6 @@ use shaketable_sim::base::id::{Endpoint, NodeId};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::sort::CompactSort;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::node::groups::FAULT_CLASSES;
 use shaketable_sim::param::Value;
@@ -54,6 +53,7 @@ use shaketable_sim::param::target::Target;
 use shaketable_sim::plan::Heal;
 use shaketable_sim::result::Coverage;
 
+use crate::faults::PROGRAM_FAULTS;
 use crate::keys::CONTAINER;
 use crate::keys::search::{self, COMMAND_WINDOW};
 use builder::Builder;
@@ -333,7 +333,7 @@ fn uses_sockets(scenario: &Scenario) -> bool {
 
 /// Returns whether these programs can get a type of fault at all.
 fn supports(scenario: &Scenario, fault: &str) -> bool {
-    uses_sockets(scenario) || fault == "preempt" || HOSTED_FAULTS.iter().all(|kind| kind.name != fault)
+    uses_sockets(scenario) || fault == "preempt" || PROGRAM_FAULTS.iter().all(|kind| kind.name != fault)
 }
 
 /// Returns the classes of faults that the programs could get, but that no run has had.

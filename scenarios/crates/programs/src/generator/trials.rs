@@ -9,7 +9,6 @@ use shaketable_core::scenario::auto::sample::scale;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Ppm, Span};
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::param::Value;
 use shaketable_verdicts::classes::Classes;
 
@@ -20,6 +19,7 @@ use super::{
     AT_ONCE, earliest, exposed_nodes, has_services, may_generate, may_use_crash_sites, move_heal, nearest_window,
     shorten_heal, without_faults,
 };
+use crate::faults::PROGRAM_FAULTS;
 use crate::keys::search::enable_crash_sites;
 
 /// How long a node is down in a trial.
@@ -210,7 +210,7 @@ pub(super) fn widest_kill(scenario: &Scenario, node: NodeId) -> Option<PlannedFa
 }
 
 fn read_back(scenario: &Scenario) -> Option<PlannedFault> {
-    let kind = HOSTED_FAULTS.iter().find(|kind| kind.name == "read-back")?;
+    let kind = PROGRAM_FAULTS.iter().find(|kind| kind.name == "read-back")?;
     let fault = PlannedFault::of(kind, &[]).expect("it has no parameters");
     (scenario.runtime.driver() == Driver::Clients && may_generate(scenario, &fault)).then_some(fault)
 }

@@ -9,7 +9,7 @@ use shaketable_sim::base::rng::Stream;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::facts::Milestone;
 use shaketable_sim::node::Message;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_sim::result::Symptom;
 use shaketable_sim::result::properties::PropertyEvent;
 
@@ -70,7 +70,7 @@ pub(crate) enum Action {
     /// Keep the symptom of the failure that the next action reports, under its signature.
     Symptom(String, Symptom),
     /// Report a completion, or request a period without faults.
-    Program(ProgramEvent),
+    Program(HostedEvent),
     /// Count a milestone.
     Reached(Milestone),
     /// Call the agent after this time, instead of any earlier request.

@@ -9,7 +9,7 @@ use shaketable_guest::{Error, ExitStatus, Job, Output};
 use shaketable_sim::base::id::{ClientId, NodeId, RequestId};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_sim::result::Symptom;
 use shaketable_sim::result::properties::PropertyState;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
@@ -111,7 +111,7 @@ impl Running {
         io.actions.push(Action::Log(format!("({})", self.summary(what))));
         io.actions.extend(self.request.map(|request| Action::Respond(request, json!(ending))));
         if self.config.program.after_clients.is_some() && matches!(ending, Some(Ending::Passed | Ending::Failed)) {
-            io.actions.push(Action::Program(ProgramEvent::AfterEnded));
+            io.actions.push(Action::Program(HostedEvent::AfterEnded));
         }
         io.actions.extend(match ending {
             // Its tests are judged after the run, by comparison.
@@ -194,7 +194,7 @@ impl Jobs {
             let reason = format!("a child process of the command `{}` has crashed in some runs", running.id);
             let remedy = "only the command's exit code counts; check the status of its children";
             let remark = Remark::new(RemarkClass::Gap, "child-crash", &reason, remedy);
-            io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
+            io.actions.push(Action::Program(HostedEvent::Remark(Box::new(remark))));
         }
         true
     }

@@ -3,11 +3,11 @@
 use serde_json::{Value as Json, json};
 use shaketable_core::scenario::schema::{described, fault, schema, shape, table};
 use shaketable_core::scenario::tables::Tables;
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::protocols::is_protocol_fault;
 use shaketable_sim::param::{Param, Shape};
 use shaketable_sim::plan::CLIENTS;
 
+use crate::faults::PROGRAM_FAULTS;
 use crate::keys::operations::{self, OPERATIONS};
 use crate::keys::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
 
@@ -20,7 +20,7 @@ pub(crate) fn program_schema(tables: &Tables) -> Json {
     properties["clients"] = table(&[CLIENTS, PROGRAM_CLIENTS]);
     properties["clients"]["additionalProperties"] = json!(true);
     properties["expect"]["properties"]["reach"]["additionalProperties"] = shape(&Shape::Count(1, u64::MAX));
-    for kind in HOSTED_FAULTS.iter().chain(tables.faults).filter(|kind| !is_protocol_fault(kind)) {
+    for kind in PROGRAM_FAULTS.iter().chain(tables.faults).filter(|kind| !is_protocol_fault(kind)) {
         properties["fault"]["items"]["properties"][kind.name] = fault(kind, &[ANY_GROUP]);
     }
     let mut program = program_table(keys::PARAMS);

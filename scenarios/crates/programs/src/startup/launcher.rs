@@ -7,7 +7,7 @@ use std::rc::Rc;
 use shaketable_guest::{Error, Tracking};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::rng::Seed;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::Startup;
 use crate::machine::config::Config;
@@ -64,7 +64,7 @@ impl Launcher {
         let mut startup = Startup::new(config, &self.cluster, seed)?.with_clients();
         startup.run(&mut |_, node, action| {
             // Triggers count only the requests that a fault can follow.
-            if !matches!(action, Action::Program(ProgramEvent::Request { .. })) {
+            if !matches!(action, Action::Program(HostedEvent::Request { .. })) {
                 actions[node.index()].push(action);
             }
         })?;

@@ -24,7 +24,7 @@ use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::rng::{Seed, Stream};
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::facts::CrashPoint;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use crate::machine::config::Config;
 use crate::machine::guest::{Checking, Cluster, Guest};
@@ -328,7 +328,7 @@ the start-up took {end}; {LIMIT}"
                 self.packets.insert((*arrival, self.sent), (to, packet));
                 self.sent += 1;
             }
-            (Action::Program(ProgramEvent::Wake(other)), _) => {
+            (Action::Program(HostedEvent::Wake(other)), _) => {
                 self.members.get_mut(other.index()).filter(|other| !other.is_down)?.wakeup = Some(self.now);
             }
             (Action::Exited(_), Some(delay)) => {

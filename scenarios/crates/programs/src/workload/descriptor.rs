@@ -27,6 +27,7 @@ use super::network;
 use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL, VALID_RESULTS};
 use super::operations::{self, ReadEveryKey};
 use super::readiness::{has_pattern, has_readiness, patterns};
+use crate::faults::PROGRAM_FAULTS;
 use crate::keys;
 use crate::keys::operations::OPERATIONS;
 use crate::machine::config::Config;
@@ -248,6 +249,7 @@ fn hosting(program: &Program, of_history: &[Property]) -> Hosting {
     let ready = milestones.iter().any(|known| known.name == READY.name).then_some(READY.name);
     Hosting {
         node_names: node_names(program),
+        faults: &PROGRAM_FAULTS,
         starts_ready: program.starts_ready,
         milestones: Vec::leak(milestones),
         history_invariants: Vec::leak(of_history.iter().map(|property| property.name).collect()),
@@ -270,6 +272,8 @@ fn hosting(program: &Program, of_history: &[Property]) -> Hosting {
             || program.is_consensus == Some(true)
             || program.membership.is_some(),
         relies_on_clock: program.relies_on_clock,
+        longer_after_help: "set `within` in [program.test]",
+        synced_startup_help: "`sync-startup = true` in [program] keeps those",
     }
 }
 

@@ -10,7 +10,7 @@ use shaketable_sim::check::Abort;
 use shaketable_sim::check::invariant::{InvariantViolation, Property};
 use shaketable_sim::facts::{Milestone, Observation};
 use shaketable_sim::faults::hosted::Control;
-use shaketable_sim::node::hosted::{FaultHandler, ProgramEvent, Storage};
+use shaketable_sim::node::hosted::{FaultHandler, HostedEvent, Storage};
 use shaketable_sim::node::{Ctx, Invariants, Node, Recovered};
 use shaketable_sim::result::properties::{PropertyEvent, PropertyState};
 use shaketable_sim::spec::Spec;
@@ -88,7 +88,7 @@ pub(super) struct ProgramNode<S: Spec> {
     aborted: bool,
     /// The reports that the simulator has not taken yet.
     properties: Vec<PropertyEvent>,
-    events: Vec<ProgramEvent>,
+    events: Vec<HostedEvent>,
 }
 
 impl<S: Spec> Clone for ProgramNode<S> {
@@ -259,7 +259,7 @@ impl<S: Spec> Node for ProgramNode<S> {
         Some(std::mem::take(&mut self.properties))
     }
 
-    fn take_program_events(&mut self) -> Option<Vec<ProgramEvent>> {
+    fn take_hosted_events(&mut self) -> Option<Vec<HostedEvent>> {
         Some(std::mem::take(&mut self.events))
     }
 

@@ -13,9 +13,10 @@ use shaketable_sim::result::Diagnosis;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 use shaketable_text::{Excess, Notice};
 
+use super::finished::Finished;
 use super::guide::Counted;
 use super::known_failures::has_violated;
-use super::prepared::{Finished, PreparedRun};
+use super::prepared::PreparedRun;
 use super::state::Nondeterminism;
 use super::{Hunt, scheduling};
 

@@ -21,9 +21,10 @@ use shaketable_text::story;
 use shaketable_text::{First, NeededFaults, Sought};
 use shaketable_verdicts::classes::{Certainty, Needs};
 
+use super::finished::Finished;
 use super::guide::Counted;
 use super::known_failures::continuable_failure;
-use super::prepared::{Finished, PreparedRun};
+use super::prepared::PreparedRun;
 use super::reduction::{is_affordable, is_quick};
 use super::state::{Evidence, Find, Kept, State};
 use super::{Event, Hunt, ledger};

@@ -12,7 +12,7 @@ use shaketable_sim::check::{Abort, Verdict};
 use shaketable_sim::result::Diagnosis;
 use shaketable_text::Unreached;
 
-use super::prepared::Finished;
+use super::finished::Finished;
 use super::state::Lane;
 
 pub(super) fn execute(

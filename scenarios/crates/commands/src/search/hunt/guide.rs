@@ -13,8 +13,9 @@ use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::{Diagnosis, Run};
 use shaketable_text::{HuntedScenario, ListProgress};
 
+use super::finished::Finished;
 use super::origin::Origin;
-use super::prepared::{Finished, PreparedRun};
+use super::prepared::PreparedRun;
 use super::state::{Lane, SavedPlans};
 
 /// Shows a step that may take minutes.

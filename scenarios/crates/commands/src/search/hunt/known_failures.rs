@@ -19,7 +19,8 @@ use shaketable_sim::result::properties::split_property;
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::Hunt;
-use super::prepared::{Finished, PreparedRun, Repeat};
+use super::finished::Finished;
+use super::prepared::{PreparedRun, Repeat};
 use super::state::{Evidence, Find};
 
 /// Bounds the size of cases if programs put values into the ids of their assertions.

@@ -11,7 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use shaketable_core::execution::parallel::WorkItem;
 use shaketable_core::execution::runner::Runner;
 
-use super::prepared::{Finished, PreparedRun};
+use super::finished::Finished;
+use super::prepared::PreparedRun;
 use super::state::{DueRun, Lane};
 use super::{Hunt, first_runs};
 

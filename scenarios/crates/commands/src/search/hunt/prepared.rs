@@ -1,9 +1,8 @@
 //! One run of a hunt, and its execution on a worker thread.
 
 use std::borrow::Cow;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use shaketable_core::execution::repetition::Attempt;
 use shaketable_core::execution::run_once::Subject;
 use shaketable_core::execution::runner::Runner;
 use shaketable_core::runtime::Cancelled;
@@ -13,9 +12,9 @@ use shaketable_core::sweep::confirmation::repeat_or_defer;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::Span;
 use shaketable_sim::protocol::Bug;
-use shaketable_sim::result::Diagnosis;
 use shaketable_verdicts::classes::Certainty;
 
+use super::finished::Finished;
 use super::generated;
 use super::origin::Origin;
 
@@ -72,23 +71,6 @@ pub enum Repeat {
     /// The audit repeats a later restored run, which does not delay the first failure.
     UnlessRestored,
     Always,
-}
-
-/// The result of a [`PreparedRun`].
-pub struct Finished {
-    pub attempt: Attempt,
-    /// The milestones that triggered faults, each with the fault's type.
-    pub(super) pairs: Vec<(String, String)>,
-    /// The mechanisms of a generated run.
-    pub(super) mechanisms: Option<Vec<&'static str>>,
-    pub diagnosis: Diagnosis,
-    pub(super) busy: Duration,
-}
-
-impl Finished {
-    pub(super) fn new(attempt: Attempt, diagnosis: Diagnosis) -> Finished {
-        Finished { attempt, pairs: Vec::new(), mechanisms: None, diagnosis, busy: Duration::ZERO }
-    }
 }
 
 impl<'a> PreparedRun<'a> {

@@ -8,7 +8,8 @@ use shaketable_core::runtime::Cancelled;
 use shaketable_core::sweep::confirmation::{Start, execute_case};
 
 use super::finds::remove_case;
-use super::prepared::{Finished, PreparedRun};
+use super::finished::Finished;
+use super::prepared::PreparedRun;
 use super::state::Evidence;
 use super::{Event, Hunt, ledger};
 

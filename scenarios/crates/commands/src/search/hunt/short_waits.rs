@@ -9,7 +9,8 @@ use shaketable_sim::protocol::AnyService;
 use shaketable_sim::result::Run;
 use shaketable_sim::result::table::RunResult;
 
-use super::prepared::{Finished, PreparedRun};
+use super::finished::Finished;
+use super::prepared::PreparedRun;
 use super::{Event, Hunt, scheduling};
 
 /// Returns whether a run has passed, and a client has seen its recovery within the bound.

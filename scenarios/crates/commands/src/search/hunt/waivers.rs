@@ -123,7 +123,7 @@ mod tests {
     fn failures_beyond_the_limit_of_causes_are_not_waived_together() {
         let find = |signature: &str, cause: String| {
             let kept = serde_json::from_str(r#"{"events": 1, "seed": 0, "evidence": {"Seed": "s.toml"}}"#).unwrap();
-            Find::known("program".to_owned(), signature.to_owned(), false, cause, kept)
+            Find::known(shaketable_text::hosted::HOSTED_PROTOCOL.to_owned(), signature.to_owned(), false, cause, kept)
         };
         let mut state = State::new(&[]);
         state.finds.extend((0..MAX_CAUSES).map(|cause| find("command/suite", cause.to_string())));

@@ -4,7 +4,6 @@
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::rng::Delay;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::protocols::is_protocol_fault;
 use shaketable_sim::faults::trigger::{DEPOSED_LEADER, SURPRISE, Trigger, UNSYNCED, WHEN};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault, SCHEDULE, Start};
@@ -13,7 +12,7 @@ use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, Value, neares
 use shaketable_sim::result::CrashSite;
 
 use super::sections::Sections;
-use super::{Parser, span};
+use super::{Parser, hints, span};
 use crate::runtime::keys::{BETWEEN_READINGS, clock_readers, has_crash_sites};
 use crate::runtime::requests::REQUEST_PREFIX;
 use crate::scenario::render::TARGET_KEYS;
@@ -46,22 +45,6 @@ fn target_words(raw: &Raw) -> Vec<&str> {
     }
 }
 
-/// Returns the help for a key that other tools use for a fault, or for its type.
-fn fault_hint(entry: &Entry) -> Option<String> {
-    Some(match (entry.key.as_str(), &entry.value.kind) {
-        ("type" | "kind" | "name", RawKind::Text(kind)) => {
-            format!("the type is the key: write `{} = {{ … }}`", kind.escape_debug())
-        }
-        ("delay" | "latency", _) => "write a fault such as `slow-link = { by = \"100ms\", at = \"1s\" }`".to_owned(),
-        ("join" | "leave" | "add-node" | "remove-node", _) => {
-            "write a fault such as `reconfigure = { node = \"n1\", members = [\"n1\", \"n2\", \"n4\"], at = \"1s\" }`; `nodes` includes \
-             those that join later, and `members` in the protocol's table is the initial number".to_owned()
-}
-        ("restart" | "reboot", _) => "write a fault such as `crash = { node = \"n1\", at = \"1s\", for = \"100ms\" }`".to_owned(),
-        _ => return None,
-    })
-}
-
 /// Replaces a range of one point, so that equal schedules are equal values.
 fn normalized(delay: Delay) -> Delay {
     if let Delay::Uniform(low, high) = delay { Delay::between(low, high) } else { delay }
@@ -87,14 +70,16 @@ impl Parser<'_> {
             );
             return None;
         };
-        let hosted = if self.runs_programs() { &HOSTED_FAULTS[..] } else { &[] };
+        let hosted = if self.runs_programs() { self.tables.backend_faults() } else { &[] };
         let kinds = || self.tables.faults.iter().chain(hosted).map(|kind| kind.name);
         if entries.is_empty() {
             self.error(item.error("missing fault type").help(suggest("", kinds())));
             return None;
         }
-        let known: Vec<(&Entry, &'static FaultType)> =
-            entries.iter().filter_map(|entry| Some((entry, self.fault_type(&entry.key)?))).collect();
+        let known: Vec<(&Entry, &'static FaultType)> = entries
+            .iter()
+            .filter_map(|entry| Some((entry, self.tables.all_faults().find(|kind| kind.name == entry.key)?)))
+            .collect();
         let mut misplaced = false;
         for entry in entries.iter().filter(|entry| known.iter().all(|(known, _)| known.key != entry.key)) {
             let error = ParamError::new(entry.at.clone(), format!("unknown fault type `{}`", entry.key));
@@ -103,7 +88,7 @@ impl Parser<'_> {
                     misplaced = true;
                     format!("`{}` belongs inside `{} = {{ … }}`", entry.key, kind.name)
                 }
-                _ => fault_hint(entry)
+                _ => hints::of_fault(entry)
                     .or_else(|| self.suggest_place(&entry.key, "fault"))
                     .unwrap_or_else(|| suggest(&entry.key, kinds())),
             };
@@ -122,8 +107,8 @@ impl Parser<'_> {
 
     fn plan_fault(&mut self, entry: &Entry, kind: &'static FaultType, sections: &Sections) -> Option<PlannedFault> {
         let before = self.errors.len();
-        if self.tables.fault(kind.name).is_none() {
-            self.validate_hosted_fault(entry);
+        if let Some(backend) = self.tables.backend.filter(|_| self.tables.fault(kind.name).is_none()) {
+            self.errors.extend(backend.validate_fault(entry, self.runs_programs().then_some(self.root)).err());
         }
         self.validate_pause(entry, kind);
         self.validate_reactive(entry, kind);

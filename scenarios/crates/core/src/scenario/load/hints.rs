@@ -44,3 +44,19 @@ pub(super) fn of_value(entry: &Entry, here: &str) -> Option<&'static str> {
         _ => None,
     }
 }
+
+/// Returns the help for a key that other tools use for a fault, or for its type.
+pub(super) fn of_fault(entry: &Entry) -> Option<String> {
+    Some(match (entry.key.as_str(), &entry.value.kind) {
+        ("type" | "kind" | "name", RawKind::Text(kind)) => {
+            format!("the type is the key: write `{} = {{ … }}`", kind.escape_debug())
+        }
+        ("delay" | "latency", _) => "write a fault such as `slow-link = { by = \"100ms\", at = \"1s\" }`".to_owned(),
+        ("join" | "leave" | "add-node" | "remove-node", _) => {
+            "write a fault such as `reconfigure = { node = \"n1\", members = [\"n1\", \"n2\", \"n4\"], at = \"1s\" }`; `nodes` includes \
+             those that join later, and `members` in the protocol's table is the initial number".to_owned()
+}
+        ("restart" | "reboot" | "kill" | "terminate", _) => "write a fault such as `crash = { node = \"n1\", at = \"1s\", for = \"100ms\" }`".to_owned(),
+        _ => return None,
+    })
+}

@@ -3,12 +3,11 @@
 use std::path::Path;
 
 use shaketable_sim::faults::FaultType;
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
-use shaketable_sim::param::{Entry, Param, ParamError, Raw, RawKind, suggest};
+use shaketable_sim::param::{Entry, Param, Raw, RawKind};
 use shaketable_sim::protocol::ProtocolType;
 
 use super::Parser;
-use crate::runtime::keys::{MAELSTROM, PROGRAM, PROGRAM_CLIENTS};
+use crate::runtime::keys::{PROGRAM, PROGRAM_CLIENTS};
 use crate::scenario::backend::Prepared;
 use crate::scenario::tables::Tables;
 
@@ -36,35 +35,6 @@ impl Parser<'_> {
         self.generator = Some(generator);
         self.program = Some((args, workload));
         Some(protocol)
-    }
-
-    /// Returns the fault type with this name. A custom fault hides one of programs.
-    pub(super) fn fault_type(&self, name: &str) -> Option<&'static FaultType> {
-        self.tables.fault(name).or_else(|| HOSTED_FAULTS.iter().find(|kind| kind.name == name))
-    }
-
-    /// Checks that a fault that only programs support can take effect.
-    pub(super) fn validate_hosted_fault(&mut self, fault: &Entry) {
-        let text = |raw: &Raw| if let RawKind::Text(text) = &raw.kind { Some(text.clone()) } else { None };
-        let setting = |key| self.root.get(PROGRAM)?.get(key);
-        let commands = setting("commands").filter(|table| table.get("each").is_none()).map_or(&[][..], Raw::entries);
-        if fault.key == "preempt" {
-            if !self.runs_programs() {
-                let error = ParamError::new(fault.at.clone(), "the fault `preempt` applies only to programs");
-                self.error(error.help("`pause` stalls any node"));
-            }
-        } else if !self.runs_programs() || setting("interface").and_then(text).is_some_and(|name| name == MAELSTROM) {
-            let message = format!("the fault `{}` applies only to programs that use sockets", fault.key);
-            self.error(ParamError::new(fault.at.clone(), message).help("`crash` stops and restarts any node"));
-        } else if let Some((raw, name)) = fault.value.get("command").and_then(|raw| Some((raw, text(raw)?)))
-            && commands.iter().all(|command| command.key != name)
-        {
-            let help = match commands {
-                [] => "name the command in `[program.commands]`, and write its name here".to_owned(),
-                _ => suggest(&name, commands.iter().map(|command| command.key.as_str())),
-            };
-            self.error(raw.error(format!("unknown command `{name}`")).help(help));
-        }
     }
 
     /// Checks that a pause of only the processes has a kernel that could keep running.

@@ -1,10 +1,10 @@
 //! Reads `[swarm]`: what each seed draws.
 
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::plan::swarm::{Swarm, Which};
 use shaketable_sim::protocol::ProtocolType;
 
 use crate::scenario::auto::{OF_BACKEND, UNUSED, mechanisms};
+use crate::scenario::generator::OPERATOR_COMMAND;
 
 use super::Parser;
 
@@ -18,7 +18,8 @@ impl Parser<'_> {
             let mut known: Vec<&str> = self.tables.faults.iter().map(|kind| kind.name).collect();
             if self.runs_programs() {
                 // Only a scenario knows when an operator command is safe.
-                known.extend(HOSTED_FAULTS.iter().map(|kind| kind.name).filter(|name| *name != "exec"));
+                let names = self.tables.backend_faults().iter().map(|kind| kind.name);
+                known.extend(names.filter(|name| *name != OPERATOR_COMMAND));
             }
             self.validate_names(names, &known, |given| format!("unknown fault type `{given}`"));
         }

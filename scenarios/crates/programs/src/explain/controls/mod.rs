@@ -9,7 +9,6 @@ use shaketable_core::runtime::{Cancelled, ControlRun, RunControl};
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::check::Verdict;
-use shaketable_sim::faults::hosted::HOSTED_FAULTS;
 use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
@@ -18,6 +17,7 @@ use shaketable_sim::result::Run;
 use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkKind};
 
 use super::requests::applications;
+use crate::faults::PROGRAM_FAULTS;
 use crate::machine::suite::Observed;
 use crate::spec::program::Program;
 
@@ -95,7 +95,7 @@ impl Examination<'_> {
 
     /// The same, with another type in place of each fault of one type.
     pub(super) fn with_replaced_faults(&self, old: &str, new: &str) -> Plan {
-        let kind = HOSTED_FAULTS.iter().find(|kind| kind.name == new).expect("programs have this fault");
+        let kind = PROGRAM_FAULTS.iter().find(|kind| kind.name == new).expect("programs have this fault");
         let mut plan = self.with_injected_faults();
         for fault in plan.faults.iter_mut().filter(|fault| fault.kind.name == old) {
             fault.kind = kind;
@@ -105,7 +105,7 @@ impl Examination<'_> {
 
     /// The same, with a restart of the application's services at the heal, if any are known.
     pub(super) fn with_restart(&self, observed: &Observed, heal: Instant) -> Option<Plan> {
-        let kill = HOSTED_FAULTS.iter().find(|kind| kind.name == "kill").expect("programs can be killed");
+        let kill = PROGRAM_FAULTS.iter().find(|kind| kind.name == "kill").expect("programs can be killed");
         let services = applications(&observed.requests, self.setting.plan.nodes);
         let just_before = heal.as_nanos().checked_sub(1).filter(|_| !services.is_empty())?;
         let mut plan = self.with_injected_faults();

@@ -15,7 +15,7 @@ use shaketable_guest::{Flow, Packet};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError};
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::config::Config;
 use super::races::Races;
@@ -77,7 +77,7 @@ pub(crate) struct Faults {
     pub(crate) responses: Responses,
     pub(super) races: Races,
     /// The events for triggers that no machine has reported yet.
-    pub(super) events: Vec<ProgramEvent>,
+    pub(super) events: Vec<HostedEvent>,
 }
 
 impl Faults {

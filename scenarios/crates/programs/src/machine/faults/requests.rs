@@ -5,7 +5,7 @@ use shaketable_guest::{Flow, Packet, SegmentKind};
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::faults::hosted::applications::{Disturbance, RequestSelector};
 use shaketable_sim::faults::trigger::Phase;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::connections::Found;
 use super::{Active, Fate, Faults};
@@ -66,7 +66,7 @@ impl Faults {
         for (_, class) in &messages.requests {
             let is_wanted = |trigger: &&&str| trigger.strip_prefix(REQUEST_PREFIX) == Some(&class.kind);
             if let Some(&kind) = config.request_triggers.iter().find(is_wanted) {
-                self.events.push(ProgramEvent::Request { kind, route, phase: Phase::Sent });
+                self.events.push(HostedEvent::Request { kind, route, phase: Phase::Sent });
                 conversation.in_flight.push_back((sent, kind));
             }
         }
@@ -125,7 +125,7 @@ impl Faults {
         };
         let route = (connection.client, connection.server);
         while let Some((_, kind)) = conversation.in_flight.pop_front_if(|(end, _)| *end <= sent) {
-            self.events.push(ProgramEvent::Request { kind, route, phase: Phase::Delivered });
+            self.events.push(HostedEvent::Request { kind, route, phase: Phase::Delivered });
         }
     }
 }

@@ -7,7 +7,7 @@ use shaketable_sim::base::time::Span;
 use shaketable_sim::check::PropertyId;
 use shaketable_sim::check::leaders::ELECTION_SAFETY;
 use shaketable_sim::check::rules::Rule;
-use shaketable_sim::node::hosted::{AppliedLine, ProgramEvent, Standing};
+use shaketable_sim::node::hosted::{AppliedLine, HostedEvent, Standing};
 use shaketable_sim::result::reason::{Reason, ReasonKind};
 
 use super::{Cluster, Guest};
@@ -62,23 +62,23 @@ impl Guest {
             if number.is_none() && is_consensus {
                 let cause = format!("the log pattern `{name}` captured no decimal number in some lines");
                 let reason = Reason::new(ReasonKind::InvalidCapture, cause, format!(r"write `(?<{group}>\d+)`"));
-                io.actions.push(Action::Program(ProgramEvent::Unchecked(Box::new((property, reason)))));
+                io.actions.push(Action::Program(HostedEvent::Unchecked(Box::new((property, reason)))));
             }
             number
         };
         let epoch = capture(("leader", "epoch"), PropertyId::invariant(ELECTION_SAFETY.name));
         let (applied, state) = (capture(APPLIED, Rule::Agreement.id()), capture(STATE, Rule::SameState.id()));
-        io.actions.extend(epoch.map(|epoch| Action::Program(ProgramEvent::Elected(self.me, epoch))));
+        io.actions.extend(epoch.map(|epoch| Action::Program(HostedEvent::Elected(self.me, epoch))));
         let text = |group| verbatim.into_iter().chain([line]).find_map(|line| captured(line, patterns, group));
         let is_member = || program.is_consensus_member(self.me, self.config.nodes);
         if let Some(index) = applied.filter(|_| is_member() && program.logs_indexes()) {
             let (previous, entry) = (self.log.note_applied(index), text(ENTRY));
-            io.actions.push(Action::Program(ProgramEvent::Applied(Box::new(AppliedLine { index, entry, previous }))));
+            io.actions.push(Action::Program(HostedEvent::Applied(Box::new(AppliedLine { index, entry, previous }))));
         }
         if let Some(index) = state.filter(|_| is_member())
             && let Some(hash) = text(HASH)
         {
-            io.actions.push(Action::Program(ProgramEvent::State(index, hash)));
+            io.actions.push(Action::Program(HostedEvent::State(index, hash)));
         }
         if is_consensus && self.me.index() < self.config.nodes && matched.contains(&"leader") && !is_member() {
             let group = program.group_of(self.me.index(), self.config.nodes).name;
@@ -86,7 +86,7 @@ impl Guest {
             let remedy = "run them as a group with the role `replica` or `coordinator`";
             let reason = Reason::new(ReasonKind::ExemptRecovery, cause, remedy);
             for property in [PropertyId::CATCH_UP, PropertyId::REJOIN] {
-                io.actions.push(Action::Program(ProgramEvent::Unchecked(Box::new((property, reason.clone())))));
+                io.actions.push(Action::Program(HostedEvent::Unchecked(Box::new((property, reason.clone())))));
             }
         }
     }
@@ -116,7 +116,7 @@ impl Guest {
     ) -> Result<(), Error> {
         if !self.is_set_up() {
             let failure = format!("{} is running its setup command", self.config.name(self.me));
-            io.actions.push(Action::Program(ProgramEvent::MemberCommandEnded(Some(failure))));
+            io.actions.push(Action::Program(HostedEvent::MemberCommandEnded(Some(failure))));
             return Ok(());
         }
         let commands = self.config.program.membership.as_ref().expect("the loader requires the commands");
@@ -129,7 +129,7 @@ impl Guest {
 
     /// Returns the event that reports a job's end, if it was such a command.
     pub(super) fn member_command_end(&self, job: Job, failure: Option<&String>) -> Option<Action> {
-        (self.member_command == Some(job)).then(|| Action::Program(ProgramEvent::MemberCommandEnded(failure.cloned())))
+        (self.member_command == Some(job)).then(|| Action::Program(HostedEvent::MemberCommandEnded(failure.cloned())))
     }
 
     /// A server may exit when it learns of its removal, or cannot reach the cluster that it joins.

@@ -3,7 +3,7 @@
 use shaketable_guest::{Error, ExitStatus};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::Guest;
@@ -121,7 +121,7 @@ impl Guest {
             let reason = format!("{name} exits while a dependency is down, and Docker would leave it stopped");
             Remark::new(RemarkClass::Advice, "no-restart-policy", &reason, "give it a `restart` policy")
         };
-        io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
+        io.actions.push(Action::Program(HostedEvent::Remark(Box::new(remark))));
         io.actions.push(Action::Log(format!("(the dependency {dependency} is down)")));
         if self.checking != Checking::Never || self.cluster.peers.borrow().has_quiet_periods {
             return self.restart_later(status, io);

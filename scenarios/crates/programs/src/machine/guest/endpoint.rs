@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use shaketable_guest::Packet;
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::Guest;
@@ -99,7 +99,7 @@ impl Guest {
             [self.me, *server].map(|node| self.config.program.group_of(node.index(), self.config.nodes).name);
         let reason = format!("{name} cannot start while {server} is stopped, because that name does not resolve");
         let remark = Remark::new(RemarkClass::Advice, "start-needs-name", &reason, "resolve the name when it is used");
-        io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
+        io.actions.push(Action::Program(HostedEvent::Remark(Box::new(remark))));
     }
 
     pub(super) fn on_lookup_of_stopped(&mut self, server: NodeId, io: &mut Io<'_>) {

@@ -9,7 +9,7 @@ use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::time::Instant;
 use shaketable_sim::check::Verdict;
 use shaketable_sim::faults::hosted::applications::ApplicationFault;
-use shaketable_sim::node::hosted::{FaultHandler, FinalState, ProgramEvent, Standing};
+use shaketable_sim::node::hosted::{FaultHandler, FinalState, HostedEvent, Standing};
 use shaketable_sim::result::{Diagnosis, Symptom};
 
 use super::life_cycle::MIN_BACKOFF;
@@ -70,7 +70,7 @@ impl FaultHandler for Cluster {
 
 fn report_effect(fault: usize, what: &str, io: &mut Io<'_>) {
     io.actions.push(Action::Log(printable(&format!("({what})"))));
-    io.actions.push(Action::Program(ProgramEvent::FaultActed(fault)));
+    io.actions.push(Action::Program(HostedEvent::FaultActed(fault)));
 }
 
 impl Guest {
@@ -160,7 +160,7 @@ impl Guest {
         };
         report_effect(fault, &effect, io);
         // The actions after an exit are discarded, so this comes first.
-        io.actions.insert(0, Action::Program(ProgramEvent::Wake(to)));
+        io.actions.insert(0, Action::Program(HostedEvent::Wake(to)));
         false
     }
 }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::base::time::{Instant, Span};
 use shaketable_sim::facts::Role;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkEffect};
 
 use super::Guest;
@@ -233,7 +233,7 @@ impl Guest {
         let reason = format!("{name} {status}, and was restarted by its restart policy");
         let remedy = "if it should keep running, test it without that policy";
         let remark = Remark::new(RemarkClass::Advice, "restarted-exit", &reason, remedy).with(RemarkEffect::Counted);
-        io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
+        io.actions.push(Action::Program(HostedEvent::Remark(Box::new(remark))));
     }
 
     fn report_exit(&self, story: String, io: &mut Io<'_>) {
@@ -250,7 +250,7 @@ impl Guest {
         } else if !is_expected && !self.has_bad_disk() {
             let summary =
                 format!("{} exited with code 0, although it keeps running without faults", self.config.name(self.me));
-            io.actions.push(Action::Program(ProgramEvent::Completed(self.log.after(&summary), self.log.symptom())));
+            io.actions.push(Action::Program(HostedEvent::Completed(self.log.after(&summary), self.log.symptom())));
         }
     }
 

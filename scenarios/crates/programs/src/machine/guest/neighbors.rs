@@ -1,7 +1,7 @@
 //! Wakes the machines that share sockets with a guest.
 
 use shaketable_sim::base::id::NodeId;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::Guest;
 use crate::machine::io::{Action, Io};
@@ -17,7 +17,7 @@ impl Guest {
         match self.host.neighbors_to_wake() {
             Ok(nodes) => {
                 // The actions after an exit are discarded, so these come first.
-                io.actions.splice(..0, nodes.into_iter().map(|node| Action::Program(ProgramEvent::Wake(node))));
+                io.actions.splice(..0, nodes.into_iter().map(|node| Action::Program(HostedEvent::Wake(node))));
             }
             Err(error) => self.abort(&error.to_string(), io),
         }

@@ -4,7 +4,7 @@ use serde_json::Value;
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::base::time::Instant;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::Guest;
 use crate::machine::io::{Action, Io};
@@ -26,7 +26,7 @@ impl Guest {
         let orders = &mut self.cluster.ledger.borrow_mut().orders;
         let client =
             self.commands.on_exit(job, status, self.has_bad_disk(), orders).filter(|client| *client != self.me);
-        io.actions.extend(client.map(|client| Action::Program(ProgramEvent::Wake(client))));
+        io.actions.extend(client.map(|client| Action::Program(HostedEvent::Wake(client))));
     }
 
     /// Runs the built-in client, if this is its machine. Returns when it must run again.
@@ -38,7 +38,7 @@ impl Guest {
         for action in actions {
             match action {
                 // The machine has only one timer, which the caller sets.
-                Action::Program(ProgramEvent::Wake(machine)) if machine == self.me => wakeup = Some(self.now),
+                Action::Program(HostedEvent::Wake(machine)) if machine == self.me => wakeup = Some(self.now),
                 other => io.actions.push(other),
             }
         }

@@ -3,7 +3,7 @@
 use shaketable_core::runtime::keys::BETWEEN_READINGS;
 use shaketable_guest::{Output, Packet, Probe};
 use shaketable_sim::facts::Milestone;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::Guest;
 use crate::machine::io::{Action, Io};
@@ -58,11 +58,11 @@ impl Guest {
                 Output::Point(point) if self.setup_input.is_none() && !self.config.is_client(self.me) => {
                     io.actions.push(Action::Reached(point.milestone()));
                 }
-                Output::Site(site) if self.is_set_up() => io.actions.push(Action::Program(ProgramEvent::Site(site))),
+                Output::Site(site) if self.is_set_up() => io.actions.push(Action::Program(HostedEvent::Site(site))),
                 Output::BetweenReadings => {
                     io.actions.push(Action::Reached(Milestone { name: BETWEEN_READINGS, doc: "" }))
                 }
-                Output::Entered(function) => io.actions.push(Action::Program(ProgramEvent::Entered(function))),
+                Output::Entered(function) => io.actions.push(Action::Program(HostedEvent::Entered(function))),
                 Output::JobText { .. } => self.follow_suite(&output),
                 Output::JobLine(job, _) | Output::JobExit(job, _) if self.tests.owns(job) => {
                     if self.host.machine.borrow().has_disk_error() {

@@ -2,7 +2,7 @@
 
 use shaketable_guest::{Job, Output, Packet, TcpClient};
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::Guest;
 use crate::machine::io::{Action, Io};
@@ -27,7 +27,7 @@ impl Guest {
         // The servers must notice that the connections of the suite are reset.
         let servers =
             Vec::from_iter(self.cluster.faults.borrow().machines_with_tasks().filter(|machine| *machine != self.me));
-        io.actions.extend(servers.into_iter().map(|server| Action::Program(ProgramEvent::Wake(server))));
+        io.actions.extend(servers.into_iter().map(|server| Action::Program(HostedEvent::Wake(server))));
         let has_ended = self.with_driver(|_| ()).is_none();
         io.actions.push(Action::WakeAfter(if has_ended { Span::ZERO } else { wakeup.max(self.now).since(self.now) }));
         if let Some(suite) = self.tests.suite().filter(|_| has_ended) {

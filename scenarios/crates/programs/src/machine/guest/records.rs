@@ -3,7 +3,7 @@
 use serde::de::IgnoredAny;
 use shaketable_guest::{Job, STOP_FAULTS_FILE};
 use shaketable_sim::base::time::Span;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 
 use super::Guest;
 use crate::machine::io::{Action, Io};
@@ -29,7 +29,7 @@ fn stop_faults(argument: &str) -> Vec<Action> {
     let is_number = argument.chars().all(|letter| letter.is_ascii_digit() || letter == '.');
     match format!("{argument}s").parse::<Span>() {
         Ok(span) if is_number => {
-            vec![Action::Log(format!("(the faults stop for {span})")), Action::Program(ProgramEvent::StopFaults(span))]
+            vec![Action::Log(format!("(the faults stop for {span})")), Action::Program(HostedEvent::StopFaults(span))]
         }
         _ => vec![Action::Abort(printable(&format!(
             "$ANTITHESIS_STOP_FAULTS needs a number of seconds, and got `{argument}`"

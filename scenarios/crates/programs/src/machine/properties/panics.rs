@@ -5,7 +5,7 @@
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_sim::result::remark::{Remark, RemarkClass, RemarkKind};
 
 use crate::machine::io::Action;
@@ -34,7 +34,7 @@ pub(in crate::machine) fn panic_advice(source: &str, line: &str) -> Option<Actio
     let reason = printable(&format!("{source} logged {what}{}", location.unwrap_or_default()));
     let remedy = format!("for a node or service, `log.never.panic = \"{}\"` makes it a violation", words.trim_end());
     let remark = Remark::new(RemarkClass::Advice, RemarkKind::TaskPanic, &reason, &remedy);
-    Some(Action::Program(ProgramEvent::Remark(Box::new(remark))))
+    Some(Action::Program(HostedEvent::Remark(Box::new(remark))))
 }
 
 #[cfg(test)]
@@ -53,7 +53,7 @@ mod tests {
             ("installed the panic handler", None),
         ] {
             let reason = match panic_advice("n1", line) {
-                Some(Action::Program(ProgramEvent::Remark(remark))) => Some(remark.reason),
+                Some(Action::Program(HostedEvent::Remark(remark))) => Some(remark.reason),
                 _ => None,
             };
             assert_eq!(reason.as_deref(), expected, "{line}");

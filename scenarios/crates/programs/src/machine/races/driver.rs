@@ -10,7 +10,7 @@ use shaketable_guest::{ExitStatus, Job, Packet, TcpClient};
 use shaketable_sim::base::id::NodeId;
 use shaketable_sim::base::rng::Seed;
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_verdicts::races::{Execution, Keys, Overlap, State, Status};
 
 use super::accounts::Accounts;
@@ -117,7 +117,7 @@ pub(crate) struct Driver {
 }
 
 fn wake(machine: NodeId) -> Action {
-    Action::Program(ProgramEvent::Wake(machine))
+    Action::Program(HostedEvent::Wake(machine))
 }
 
 impl Driver {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use shaketable_guest::{Packet, Probe, TcpClient};
 use shaketable_sim::base::id::{NodeId, RequestId};
 use shaketable_sim::base::time::{Instant, Span};
-use shaketable_sim::node::hosted::ProgramEvent;
+use shaketable_sim::node::hosted::HostedEvent;
 use shaketable_sim::result::remark::{Remark, RemarkClass};
 
 use super::Failure;
@@ -234,7 +234,7 @@ impl Client {
         match (request, step.socket()) {
             (Request::Command(machine, command), _) => {
                 self.cluster.ledger.borrow_mut().orders.place((self.me, self.requests), machine, command);
-                self.actions.push(Action::Program(ProgramEvent::Wake(machine)));
+                self.actions.push(Action::Program(HostedEvent::Wake(machine)));
             }
             (Request::Bytes(text, end), socket) => {
                 let socket = socket.expect("only commands have no socket");
@@ -339,7 +339,7 @@ impl Client {
     /// Withdraws the command of the last request, if it has one.
     fn end_request(&mut self) {
         let machine = self.cluster.ledger.borrow_mut().orders.remove((self.me, self.requests));
-        self.actions.extend(machine.map(|machine| Action::Program(ProgramEvent::Wake(machine))));
+        self.actions.extend(machine.map(|machine| Action::Program(HostedEvent::Wake(machine))));
     }
 
     fn close(&mut self) {
@@ -387,7 +387,7 @@ impl Client {
         } else {
             let reason = format!("some responses to {} were no valid result, so their outcome is unknown", step.name);
             let remedy = "see them in a trace; describe error responses with `ok` or `rejected`";
-            Action::Program(ProgramEvent::Remark(Box::new(Remark::new(
+            Action::Program(HostedEvent::Remark(Box::new(Remark::new(
                 RemarkClass::Gap,
                 "invalid-results",
                 &reason,

@@ -7,7 +7,7 @@ static CALLED: OnceLock<String> = OnceLock::new();
 
 /// Sets how commands begin, such as `cargo run --`. Must be called before anything is printed. The
 /// default is `shaketable`.
-pub fn call_program(command: String) {
+pub fn set_command_prefix(command: String) {
     // A second call comes from the same process, so it would set the same text.
     let _ = CALLED.set(command);
 }

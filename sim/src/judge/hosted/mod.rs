@@ -1,4 +1,5 @@
-//! The checks that only programs need, because their state is hidden and their setup may be wrong.
+//! The checks that only hosted nodes need, because their state is hidden and their setup may be
+//! wrong.
 
 pub(crate) mod indexes;
 
@@ -21,7 +22,7 @@ pub(crate) use indexes::AppliedIndexes;
 /// Fewer writes may all fail by chance.
 const MIN_FAILURES: usize = 5;
 
-/// The time in which a program must refuse damaged data after its start, or else is compared.
+/// The time in which a hosted node must refuse damaged data after its start, or else is compared.
 const VERIFICATION: Span = Span::secs(10);
 
 /// Returns the planned duration of the final reads.
@@ -41,12 +42,12 @@ pub(super) fn reads_only_outside(cluster: &Cluster<'_>, core: &BTreeSet<NodeId>)
     missing_reads(cluster) > 0 && cluster.history.count_missing_reads(since, &|node| core.contains(&node)) == Some(0)
 }
 
-/// Returns whether programs without any fault have served until the end of their workload. If a
+/// Returns whether hosted nodes without any fault have served until the end of their workload. If a
 /// check then lacks some operation, the client is more likely at fault than the cluster.
 pub(super) fn has_served_without_faults(cluster: &Cluster<'_>, recovery: &Recovery) -> bool {
     let (served, end) = (recovery.last_served(), cluster.now.min(final_reads_start(cluster.plan)));
     let has_served = served > recovery.scope.healed_at() && served + read_window(cluster) >= end;
-    cluster.programs.is_some() && !cluster.has_effective_fault() && has_served
+    cluster.hosted.is_some() && !cluster.has_effective_fault() && has_served
 }
 
 /// Adds the workload's own checks to the final ones, and checks that the scenario has worked as it
@@ -127,7 +128,7 @@ pub(super) fn select_nodes(
     // A node may refuse damaged data. If it becomes ready instead, it must not serve them.
     let is_linked = |one: Endpoint, other: NodeId| health.link(one, Endpoint::Node(other)) == Grade::Healthy;
     let serves_despite_loss = |&node: &NodeId| {
-        let is_ready = cluster.node(node).is_up && cluster.programs.is_some_and(|it| it.has_become_ready(node));
+        let is_ready = cluster.node(node).is_up && cluster.hosted.is_some_and(|it| it.has_become_ready(node));
         may_serve_damage(cluster, &health, node)
             && is_ready
             && selected.iter().all(|&other| is_linked(Endpoint::Node(node), other))
@@ -149,10 +150,10 @@ fn may_serve_damage(cluster: &Cluster<'_>, health: &Health, node: NodeId) -> boo
 /// Returns whether the final checks must wait until after `at` for a node that may still refuse
 /// damaged data.
 pub(crate) fn awaits_verification(cluster: &Cluster<'_>, healed_at: Instant, at: Instant) -> bool {
-    let Some(programs) = cluster.programs.filter(|it| it.hosting().unlists_exempt_nodes) else { return false };
+    let Some(hosted) = cluster.hosted.filter(|it| it.hosting().unlists_exempt_nodes) else { return false };
     cluster.nodes().filter(|&node| cluster.is_lost(node)).any(|node| {
         // The heal restarts a node that is down.
-        let start = if cluster.node(node).is_up { programs.booted_at(node) } else { healed_at };
+        let start = if cluster.node(node).is_up { hosted.booted_at(node) } else { healed_at };
         at < start + VERIFICATION && may_serve_damage(cluster, &Health::expected(cluster), node)
     })
 }

@@ -1,13 +1,14 @@
-//! The checks that only programs have.
+//! The checks that only hosted nodes have.
 
 use super::*;
 use crate::check::Abort;
 use crate::node::hosted::{Hosting, NeededFor, Requirement};
 
-fn programs() -> Fake {
+fn hosted() -> Fake {
     let mut fake = Fake::new();
     fake.hosting = Some(Hosting {
         node_names: Default::default(),
+        faults: &[],
         milestones: &[],
         ready: None,
         starts_ready: false,
@@ -23,6 +24,8 @@ fn programs() -> Fake {
         after_within: None,
         unlists_exempt_nodes: true,
         relies_on_clock: false,
+        longer_after_help: "",
+        synced_startup_help: "",
     });
     fake.plan.heal.as_mut().unwrap().extend_to = Some(Span::secs(5));
     fake
@@ -37,7 +40,7 @@ fn a_pass_needs_the_milestones_and_the_final_reads() {
         (|fake| _ = fake.coverage.milestones.insert("leader".into(), 0), "inconclusive: cannot simulate"),
     ];
     for (setup, expected) in cases {
-        let mut fake = programs();
+        let mut fake = hosted();
         setup(&mut fake);
         let mut judge = fake.served();
         fake.finish(&mut judge);
@@ -49,12 +52,12 @@ fn a_pass_needs_the_milestones_and_the_final_reads() {
 }
 
 #[test]
-fn a_program_catches_up_only_if_its_log_shows_that() {
+fn a_hosted_node_catches_up_only_if_its_log_shows_that() {
     // What n3 has logged before its restart, and since.
     let cases =
         [(5, 5, Is::Held), (5, 0, Is::Open(ReasonKind::NoAppliedIndex)), (4, 0, Is::Broken), (4, 4, Is::Broken)];
     for (before, since, expected) in cases {
-        let mut fake = programs();
+        let mut fake = hosted();
         [(N1, 5), (N2, 5), (N3, before)].into_iter().for_each(|(node, index)| fake.indexes.add(node, index, false));
         fake.commit([5, 5, since]);
         let mut judge = fake.served();
@@ -74,7 +77,7 @@ fn logged_entries_and_states_agree() {
         ((N2, 1, "b"), Is::Broken, Is::Broken),
     ];
     for (second, of_entries, of_states) in cases {
-        let mut fake = programs();
+        let mut fake = hosted();
         fake.plan.heal = None;
         let (mut entries, mut states) = (fake.judge(), fake.judge());
         for (node, index, text) in [(N1, 1, "a"), second] {
@@ -96,7 +99,7 @@ fn logged_entries_and_states_agree() {
 
 #[test]
 fn a_command_gets_only_the_nodes_that_must_have_recovered() {
-    let mut fake = programs();
+    let mut fake = hosted();
     fake.crash(N3);
     let mut judge = fake.served();
     let listed = judge.select_nodes_for(&fake.cluster(), Endpoint::Client(fake::C1), &BTreeSet::from([N2]));

@@ -1,6 +1,6 @@
-//! Decides from the applied indexes that programs log whether one of them lags.
+//! Decides from the applied indexes that hosted nodes log whether one of them lags.
 //!
-//! A program's observed index is 0 until it logs one, so that value alone proves nothing.
+//! A hosted node's observed index is 0 until it logs one, so that value alone proves nothing.
 //! A server that logs an index only when it applies an entry is silent after a restart, unless it
 //! has missed an entry or a further one follows.
 
@@ -41,27 +41,27 @@ impl AppliedIndexes {
 }
 
 fn logged(cluster: &Cluster<'_>, node: NodeId) -> Logged {
-    cluster.programs.map_or_default(|programs| programs.indexes().0[node.index()])
+    cluster.hosted.map_or_default(|hosted| hosted.indexes().0[node.index()])
 }
 
 fn of_peers(cluster: &Cluster<'_>, node: NodeId) -> impl Iterator<Item = Logged> {
     cluster.log_peers(node).map(|peer| logged(cluster, peer))
 }
 
-/// Returns whether a node is a program that has logged no index since it started.
+/// Returns whether a node is hosted, and has logged no index since it started.
 pub(in crate::judge) fn is_silent(cluster: &Cluster<'_>, node: NodeId) -> bool {
-    cluster.programs.is_some() && cluster.node(node).observation.applied == 0 && logged(cluster, node).last != Some(0)
+    cluster.hosted.is_some() && cluster.node(node).observation.applied == 0 && logged(cluster, node).last != Some(0)
 }
 
 /// Returns the number of committed entries in a node's log.
 pub(crate) fn commits_in_log_of(cluster: &Cluster<'_>, node: NodeId) -> u64 {
-    if cluster.programs.is_none() {
+    if cluster.hosted.is_none() {
         return cluster.coverage.commits;
     }
     of_peers(cluster, node).map(|peer| peer.highest).max().unwrap_or(0)
 }
 
-/// Returns whether a silent program had applied every entry before its restart.
+/// Returns whether a silent hosted node had applied every entry before its restart.
 fn has_nothing_to_log(cluster: &Cluster<'_>, node: NodeId) -> bool {
     let is_complete = |last| of_peers(cluster, node).all(|peer| peer.highest <= last);
     is_silent(cluster, node) && logged(cluster, node).last.is_some_and(is_complete)
@@ -69,7 +69,7 @@ fn has_nothing_to_log(cluster: &Cluster<'_>, node: NodeId) -> bool {
 
 /// Returns how many entries a node must apply, if `commit` were committed before the heal.
 pub(in crate::judge) fn entries_owed(cluster: &Cluster<'_>, node: NodeId, commit: u64) -> u64 {
-    if cluster.programs.is_none() {
+    if cluster.hosted.is_none() {
         return commit;
     }
     of_peers(cluster, node).map(|peer| peer.highest_before_heal).max().unwrap_or(0).min(commit)
@@ -80,8 +80,8 @@ pub(in crate::judge) fn lacks_entries(cluster: &Cluster<'_>, node: NodeId, commi
     cluster.node(node).observation.applied < entries_owed(cluster, node, commit) && !has_nothing_to_log(cluster, node)
 }
 
-/// Returns why it is unknown whether a program has caught up: it has not shown its state since a
-/// restart.
+/// Returns why it is unknown whether a hosted node has caught up: it has not shown its state since
+/// a restart.
 pub(in crate::judge) fn doubt(cluster: &Cluster<'_>, node: NodeId) -> Option<Reason> {
     if !cluster.node(node).is_up || !is_silent(cluster, node) || logged(cluster, node).last.is_none() {
         return None;

@@ -1,4 +1,4 @@
-//! What hosted nodes report about the life cycle of their programs.
+//! What hosted nodes report about the life cycle of their processes.
 
 use crate::base::id::NodeId;
 use crate::base::time::{Instant, Span};
@@ -8,11 +8,11 @@ use crate::result::reason::Reason;
 use crate::result::remark::Remark;
 use crate::result::{CrashSite, Symptom};
 
-/// An event of a program that the core acts on.
-pub enum ProgramEvent {
+/// An event of a hosted node that the core acts on.
+pub enum HostedEvent {
     /// A service has exited with code 0. The fields are the report if it should have kept running.
     Completed(String, Symptom),
-    /// A program requests a period without faults.
+    /// A hosted node requests a period without faults.
     StopFaults(Span),
     /// Another machine has input that has bypassed the network, such as that of a Unix socket.
     Wake(NodeId),
@@ -22,11 +22,11 @@ pub enum ProgramEvent {
     Remark(Box<Remark>),
     /// The logs do not allow a property to be checked in full.
     Unchecked(Box<(PropertyId, Reason)>),
-    /// A program has reached a crash site, and has executed nothing since.
+    /// A hosted node has reached a crash site, and has executed nothing since.
     Site(CrashSite),
-    /// A program has entered the function with this digest for the first time.
+    /// A hosted node has entered the function with this digest for the first time.
     Entered(u64),
-    /// A program has logged that this node leads this epoch.
+    /// A hosted node has logged that this node leads this epoch.
     Elected(NodeId, u64),
     /// A member of a consensus group has logged an applied index.
     Applied(Box<AppliedLine>),
@@ -53,11 +53,11 @@ pub struct AppliedLine {
     pub index: u64,
     /// The entry at that index, or a hash of it.
     pub entry: Option<String>,
-    /// The index in the last such line since the program started.
+    /// The index in the last such line since the node started.
     pub previous: Option<u64>,
 }
 
-/// A program's part in its cluster.
+/// A hosted node's part in its cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Standing {
     /// A member.
@@ -74,7 +74,7 @@ pub enum Standing {
 /// The nodes and links that the faults in force affect.
 #[derive(Clone, Default)]
 pub struct Outages {
-    /// The nodes whose machine or program is down.
+    /// The nodes whose machine or process is down.
     pub stopped: Vec<NodeId>,
     /// The nodes that are paused or slowed.
     pub stalled: Vec<NodeId>,
@@ -106,7 +106,7 @@ pub struct RunEnd {
     pub without_faults: Span,
     /// The time since the recovery bound, or zero before it.
     pub past_bound: Span,
-    /// The time for which the run has already waited for its programs.
+    /// The time for which the run has already waited for its nodes.
     pub overtime: Span,
     /// Whether a fault has outlasted the heal.
     pub has_permanent_fault: bool,

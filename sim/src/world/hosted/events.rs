@@ -1,7 +1,7 @@
-//! Lets programs suspend the faults, and prolong a run that would otherwise pass.
+//! Lets hosted nodes suspend the faults, and prolong a run that would otherwise pass.
 //!
 //! In this *overtime* there are no faults and no client operations. The history has been checked,
-//! so only the programs can still change the verdict.
+//! so only the hosted nodes can still change the verdict.
 
 use crate::base::id::{Endpoint, NodeId};
 use crate::base::time::{Instant, Span};
@@ -9,12 +9,12 @@ use crate::check::invariant::InvariantViolation;
 use crate::faults::Action;
 use crate::faults::trigger::Passing;
 use crate::judge::Judge;
-use crate::node::hosted::{Outages, ProgramEvent, RunEnd, Unfinished};
+use crate::node::hosted::{HostedEvent, Outages, RunEnd, Unfinished};
 use crate::result::CleanExit;
 use crate::result::table::Finding;
 use crate::world::{Core, Event};
 
-/// The interval at which the programs are polled in overtime. Polling is not an event.
+/// The interval at which the hosted nodes are polled in overtime. Polling is not an event.
 const POLL: Span = Span::secs(1);
 
 impl Core<'_> {
@@ -32,40 +32,40 @@ impl Core<'_> {
 
     #[cold]
     #[inline(never)]
-    pub(in crate::world) fn on_program_event(&mut self, node: NodeId, event: ProgramEvent) {
+    pub(in crate::world) fn on_hosted_event(&mut self, node: NodeId, event: HostedEvent) {
         match event {
-            ProgramEvent::Completed(..) if self.injector.injected().is_empty() => {}
-            ProgramEvent::Completed(story, symptom) => {
+            HostedEvent::Completed(..) if self.injector.injected().is_empty() => {}
+            HostedEvent::Completed(story, symptom) => {
                 self.diagnosis.clean_exits.push(CleanExit { node, at: self.now, story, symptom });
             }
-            ProgramEvent::Remark(remark) => remark.add_to(&mut self.coverage),
-            ProgramEvent::Unchecked(unchecked) => {
+            HostedEvent::Remark(remark) => remark.add_to(&mut self.coverage),
+            HostedEvent::Unchecked(unchecked) => {
                 let (property, reason) = *unchecked;
                 self.judge.get_mut().record(self.plan, Finding::open(property, reason));
             }
-            ProgramEvent::FaultActed(applied) => self.injector.acted(applied),
-            ProgramEvent::Wake(other) => self.wake_programs(other),
-            ProgramEvent::Site(site) => self.on_site(node, site),
-            ProgramEvent::Entered(function) => self.cover_report(node, function),
-            ProgramEvent::Elected(leader, epoch) => {
+            HostedEvent::FaultActed(applied) => self.injector.acted(applied),
+            HostedEvent::Wake(other) => self.wake_processes(other),
+            HostedEvent::Site(site) => self.on_site(node, site),
+            HostedEvent::Entered(function) => self.cover_report(node, function),
+            HostedEvent::Elected(leader, epoch) => {
                 self.tell_judge(|judge, cluster| judge.on_logged_election(cluster, leader, epoch));
             }
-            ProgramEvent::Applied(_) | ProgramEvent::State(..) if self.plan.denies_consensus() => {}
-            ProgramEvent::Applied(line) => {
+            HostedEvent::Applied(_) | HostedEvent::State(..) if self.plan.denies_consensus() => {}
+            HostedEvent::Applied(line) => {
                 let is_healed = self.healed_at().is_some();
                 self.hosted_mut().indexes.add(node, line.index, is_healed);
                 self.tell_judge(|judge, cluster| judge.on_logged_entry(cluster, node, &line));
             }
-            ProgramEvent::State(index, hash) => {
+            HostedEvent::State(index, hash) => {
                 self.tell_judge(|judge, cluster| judge.on_logged_state(cluster, node, index, &hash));
             }
-            ProgramEvent::MemberCommandEnded(failure) => self.on_member_command_ended(node, failure),
-            ProgramEvent::AfterEnded => self.on_after_ended(),
-            ProgramEvent::Request { kind, route: (caller, server), phase } => {
+            HostedEvent::MemberCommandEnded(failure) => self.on_member_command_ended(node, failure),
+            HostedEvent::AfterEnded => self.on_after_ended(),
+            HostedEvent::Request { kind, route: (caller, server), phase } => {
                 let (from, to) = (self.endpoint(caller), self.endpoint(server));
                 self.note_message(|| Passing { phase, from, to, kind, epoch: 0 });
             }
-            ProgramEvent::StopFaults(span) => {
+            HostedEvent::StopFaults(span) => {
                 let until = self.now + span;
                 let hosted = self.hosted_mut();
                 hosted.quiet_until = hosted.quiet_until.max(until);
@@ -78,7 +78,7 @@ impl Core<'_> {
         }
     }
 
-    /// Tells the programs which faults are in force. Any running node passes that on to all.
+    /// Tells the hosted nodes which faults are in force. Any running node passes that on to all.
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn announce_outages(&self) {
@@ -108,7 +108,7 @@ impl Core<'_> {
     /// Makes the only timer of a hosted node expire now.
     #[cold]
     #[inline(never)]
-    pub(in crate::world) fn wake_programs(&mut self, node: NodeId) {
+    pub(in crate::world) fn wake_processes(&mut self, node: NodeId) {
         let machine = &mut self.machines[node.index()];
         // The remaining effects would set the timer again.
         machine.awaits_wake = machine.interrupted;
@@ -120,8 +120,8 @@ impl Core<'_> {
     /// Handles the end of a run. Returns whether it continues.
     #[cold]
     #[inline(never)]
-    pub(in crate::world) fn wait_for_programs(&mut self) -> bool {
-        let Some(unfinished) = self.hosting().and_then(|_| self.unfinished_program()) else { return false };
+    pub(in crate::world) fn wait_for_hosted_nodes(&mut self) -> bool {
+        let Some(unfinished) = self.hosting().and_then(|_| self.unfinished_hosted_node()) else { return false };
         if !self.is_in_overtime() {
             self.report_checking();
             self.tell_judge(Judge::decide);
@@ -148,7 +148,7 @@ impl Core<'_> {
         !self.judge.get_mut().is_over()
     }
 
-    fn unfinished_program(&self) -> Option<Unfinished> {
+    fn unfinished_hosted_node(&self) -> Option<Unfinished> {
         // Faults that never end leave nothing to wait for.
         let faults_end = if self.injector.injected().is_empty() { Instant::ZERO } else { self.healed_at()? };
         let bound = self.plan.heal.map_or(Instant::MAX, |heal| heal.at + self.plan.extend_to().unwrap_or(heal.within));
@@ -161,7 +161,7 @@ impl Core<'_> {
                 has_permanent_fault: self.injector.in_force().next().is_some(),
             })
         };
-        // One program's timeout must not hide a violation that another is about to show.
+        // One hosted node's timeout must not hide a violation that another is about to show.
         NodeId::all(self.plan.nodes).filter_map(poll).chain(self.unfinished_after()).min_by_key(|unfinished| {
             match unfinished {
                 Unfinished::Violated(..) => 0,
