@@ -181,7 +181,7 @@ fn the_judge_knows_no_engine_and_no_protocol() {
     }
 }
 
-/// Returns the lines that mention programs. The description of a key is a part of the manual, and may.
+/// Returns the lines that mention programs, except in descriptions of keys, which are for users.
 fn mentions_of_programs(text: &str) -> Vec<&str> {
     let mut is_description = false;
     let mut mentions = Vec::new();

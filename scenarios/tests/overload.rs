@@ -190,3 +190,95 @@ fn the_answers_to_the_retries_of_an_agent_do_not_keep_a_link_saturated() {
     let (code, report) = run("overload-agent", scenario, &[]);
     assert_eq!(code, 0, "{report}");
 }
+
+#[test]
+fn paxos_elects_a_leader_although_its_promises_outlast_the_timeout() {
+    let scenario = "protocol = 'paxos'\nnodes = 3\nduration = '2s'\nseeds = '0..5'\n\
+                    clients = { count = 4, value-size = '10kB' }\n\
+                    fault = [{ narrow-link = { rate = '50kB/s', at = '0s', permanent = true } }]";
+    let (code, report) = run("large-promises", scenario, &[]);
+    assert_eq!(code, 0, "{report}");
+}
+
+#[test]
+fn the_contents_of_a_narrow_link_are_weighed_by_their_bytes() {
+    let scenario = "protocol = 'paxos/ignores-backlog'\nnodes = 3\nduration = '2s'\nseeds = '4..5'\n\
+                    clients = { count = 4, value-size = '10kB' }\nheal.within = '10s'\n\
+                    fault = [{ narrow-link = { rate = '50kB/s', at = '0s', permanent = true } }]";
+    let report = run("narrow-contents", scenario, &[]).1.to_string();
+    assert!(report.contains("`Accept` fills 99%"), "{report}");
+}
+
+#[test]
+fn the_wait_of_a_refused_client_is_measured_to_its_end() {
+    let scenario = "protocol = 'ring'\nnodes = 3\nduration = '4s'\nseeds = '0..2'\nclients.rate = 300\n\
+                    expect.bounds = ['p100 <= 10min']\n\
+                    fault = [{ narrow-link = { rate = 100, at = '1s', for = '4s' } }]";
+    let (code, report) = run("refused-wait", scenario, &[]);
+    assert_eq!(code, 0, "{report}");
+}
+
+#[test]
+fn a_value_that_outlasts_the_election_timeout_exceeds_the_assumptions() {
+    for (size, expected) in [("200kB", 4), ("20kB", 0)] {
+        let scenario = format!(
+            "protocol = 'raft'\nnodes = 3\nduration = '10s'\nseeds = '0..2'\nnetwork.bandwidth = '10Mbit/s'\n\
+             clients = {{ workload = 'register', count = 1, pause = '1s', timeout = '5s', give-up = '20s', \
+             reads = 0, value-size = '{size}' }}"
+        );
+        let (code, report) = run("large-value", &scenario, &[]);
+        assert_eq!(code, expected, "{size}: {report}");
+    }
+}
+
+#[test]
+fn a_link_is_busy_with_messages_that_outlast_the_interval() {
+    let scenario = "protocol = 'raft'\nnodes = 1\nduration = '10s'\nseeds = '0..1'\nnetwork.bandwidth = '10kB/s'\n\
+                    clients = { workload = 'register', count = 8, pause = '0s', timeout = '30s', give-up = '30s', \
+                    reads = 0, value-size = '10kB' }";
+    assert!(figure(scenario, "link-busy") > 950_000.0);
+}
+
+#[test]
+fn the_clients_that_a_burst_has_throttled_are_served_before_the_end() {
+    let scenario = "protocol = 'ring'\nnodes = 3\nduration = '5s'\nseeds = '0..1'\n\
+                    network = { delay = '500us', bandwidth = '100Mbit/s' }\nexpect.max-latency = { max = '40s' }\n\
+                    clients = { workload = 'register', rate = 40, keys = 20, reads = 0, value-size = '50kB' }\n\
+                    fault = [{ burst = { factor = 10, at = '3s', for = '2s' } }]";
+    let (code, report) = run("throttled-burst", scenario, &[]);
+    assert_eq!(code, 0, "{report}");
+}
+
+#[test]
+fn the_queue_of_a_processor_is_weighed_by_its_time() {
+    let scenario = "protocol = 'paxos'\nnodes = 3\nduration = '10s'\nseeds = '2..3'\n\
+                    clients = { workload = 'register', count = 2, pause = '500ms', reads = 0, keys = 5, \
+                    value-size = '500kB' }\nheal.within = '10s'\ncheck.beyond-assumptions = true\n\
+                    fault = [{ slow-processor = { node = 'all', kilobyte = '1ms', at = '0s', permanent = true } },\n\
+                    { crash = { node = 'n1', at = '3s', for = '3s' } }]";
+    let report = run("processor-contents", scenario, &[]).1.to_string();
+    assert!(report.contains("`Accept` fills 99%"), "{report}");
+}
+
+#[test]
+fn the_size_of_a_ring_does_not_excuse_a_collapse() {
+    let scenario = "protocol = 'ring/ignores-backlog'\nnodes = 8\nduration = '5s'\nseeds = '0..1'\n\
+                    network = { delay = '500us', bandwidth = '10Mbit/s' }\n\
+                    clients = { workload = 'register', rate = 22, count = 30, keys = 50, reads = 0, \
+                    value-size = '50kB' }\nheal = { at = '4s', within = '2s', extend-to = '6s' }\n\
+                    fault = [{ crash = { node = 'n2', at = '2s', for = '2s' } }]";
+    let (code, report) = run("large-ring", scenario, &[]);
+    assert_eq!(code, 1, "{report}");
+}
+
+#[test]
+fn a_new_leader_with_one_narrow_link_has_not_collapsed() {
+    let scenario = "protocol = 'paxos'\nnodes = 5\nduration = '7s'\nseeds = '0..1'\n\
+                    network = { delay = '500us', bandwidth = '200Mbit/s' }\n\
+                    clients = { workload = 'register', rate = 40, keys = 50, reads = 0, value-size = '10kB' }\n\
+                    heal = { at = '5s', within = '2s', extend-to = '10s' }\n\
+                    fault = [{ crash = { node = 'leader', at = '2s', for = '3s' } },\n\
+                    { narrow-link = { from = 'n4', to = 'n5', rate = '200kB/s', at = '0s', permanent = true } }]";
+    let (code, report) = run("one-narrow-link", scenario, &[]);
+    assert_eq!(code, 0, "{report}");
+}

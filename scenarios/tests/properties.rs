@@ -278,6 +278,7 @@ fn a_permanent_fault_excuses_no_damage_that_outlasts_it() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_violation_besides_the_expected_one_is_reported_everywhere() {
     for (expected, other) in [("linearizability", "liveness/outage"), ("liveness/outage", "linearizability/")] {
         let scenario = format!(

@@ -127,6 +127,7 @@ fn a_bug_is_caught_by_its_invariant_alone_and_the_correct_protocol_passes() {
 /// The bookkeeping is the same whichever other invariant is enabled, until that one is violated. So
 /// the first and the last of them cover nearly as much as all would.
 #[test]
+#[ignore = "nightly"]
 fn nothing_panics_after_the_violation_of_a_disabled_invariant() {
     let (bugs, protocols) = (invariant_bugs(), shaketable_all_protocols::all());
     let mut cases = Vec::new();

@@ -78,3 +78,17 @@ fn a_stall_that_outlasts_its_fault_is_downtime_for_any_clients() {
         assert!((3.9..4.6).contains(&downtime), "{count}: {downtime}");
     }
 }
+
+#[test]
+fn a_processor_is_busy_only_under_load_and_until_it_crashes() {
+    for (start, crash, percent) in [("0s", "3s", 9.0..11.0), ("5s", "9s", 59.0..62.0)] {
+        let scenario = format!(
+            "protocol = 'raft'\nnodes = 1\nduration = '10s'\nseeds = '0..1'\n\
+             clients = {{ rate = 20, start = '{start}' }}\n\
+             fault = [{{ slow-processor = {{ node = 'n1', event = '6s', at = '2s', for = '100ms' }} }},\n\
+             {{ crash = {{ node = 'n1', at = '{crash}', for = '100ms' }} }}]"
+        );
+        let busy = figure("cancelled-work", &scenario, "cpu-busy") / 10_000.0;
+        assert!(percent.contains(&busy), "{busy}% from {start}");
+    }
+}

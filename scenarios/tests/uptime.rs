@@ -150,9 +150,20 @@ fn an_outage_that_outlasts_the_load_lasts_until_the_clients_give_up() {
 
 #[test]
 fn a_slow_service_is_not_down_for_impatient_clients() {
-    let scenario = "protocol = 'mapreduce'\nduration = '6s'\nseeds = '0..3'\nclients.timeout = '50ms'";
-    let uptime = uptime("impatient", scenario);
-    assert!(uptime > 99.0, "{uptime}");
+    for setting in ["clients.timeout = '50ms'", "mapreduce.task-duration = '600ms'"] {
+        let uptime =
+            uptime("impatient", &format!("protocol = 'mapreduce'\nduration = '6s'\nseeds = '0..3'\n{setting}"));
+        assert!(uptime > 99.0, "{setting}: {uptime}");
+    }
+}
+
+#[test]
+fn blocked_reads_are_downtime_during_a_fault() {
+    let scenario = "protocol = 'mapreduce'\nnodes = 6\nduration = '20s'\nseeds = '0..1'\n\
+                    clients.pause = { uniform = ['0ms', '80ms'] }\n\
+                    fault = [{ isolate = { node = ['n4', 'n5', 'n6'], at = '5s', for = '10s' } }]";
+    let downtime = figure("blocked-reads", scenario, "downtime") / SECOND;
+    assert!((9.5..11.0).contains(&downtime), "{downtime}");
 }
 
 #[test]

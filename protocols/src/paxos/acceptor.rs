@@ -29,10 +29,15 @@ impl<S: Spec> Paxos<S> {
         self.give_way(ballot, ctx);
         if ballot > self.promised {
             self.promise(ballot, ctx);
+            self.on_contention(ballot, ctx);
             // Gives the proposer time to make use of the promise.
             ctx.set_timer(Timer::Election, self.timeout);
         }
         let (votes, dropped) = (self.ledger.votes_from(first), self.ledger.start());
+        // An earlier promise with the same values may still be in the backlog.
+        if !votes.is_empty() && self.contention.doublings() > 0 && ctx.backlog(from) > 0 {
+            return;
+        }
         ctx.after_sync(|ctx| ctx.send(from, Msg::Promise { ballot, votes, dropped }));
     }
 

@@ -21,7 +21,7 @@ pub static PARAMS: &[Param] = &[
     Param::spans(
         "election-timeout",
         &["150ms", "300ms"],
-        "how long a node waits for a leader before it tries to become leader (sampled from the range; doubled after each failure, up to four times the original)",
+        "how long a node waits for a leader before it tries to become leader (sampled from the range; doubled after each failure, up to four times the original, or 32 times on congested links)",
     ),
     Param::span(
         "heartbeat",

@@ -131,7 +131,7 @@ impl<S: Spec> Paxos<S> {
         let undecided = self.ledger.commit().next().min(phase.first);
         self.role = Role::Leader(Leader::new(phase, undecided, last, self.nodes, ctx.now()));
         self.failures = 0;
-        ctx.set_timer(Timer::Election, self.config.election_timeout.1);
+        ctx.set_timer(Timer::Election, self.contention.lengthen(self.config.election_timeout.1));
         self.propose_further(ctx);
         self.on_heartbeat_due(ctx);
     }

@@ -7,6 +7,7 @@ use shaketable_sim::base::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 
+use super::contention::Contention;
 use super::types::{Ballot, HeartbeatRound, Msg, Received, Record, Slot, Value};
 use super::{Paxos, Role, milestones};
 
@@ -29,6 +30,7 @@ impl<S: Spec> Paxos<S> {
             return ctx.send(from, Msg::Nack(self.promised));
         }
         self.hear(ballot, ctx);
+        self.contention = Contention::default();
         ctx.send(from, Msg::Alive { ballot, beat });
         self.learn_up_to(ballot, commit, ctx);
         if self.ledger.commit() < commit {

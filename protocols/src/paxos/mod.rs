@@ -35,7 +35,7 @@
 //! | the servers of each slot | §3, last paragraph; LMZ | `members`, [`configuration`] |
 //! | changes of the servers | §3, last paragraph; LMZ | `membership` |
 //! | acceptors: promises and votes | §2.2 | `acceptor` |
-//! | proposers: ballots, phase 1, elections | §2.2, §2.4, §3 | `proposer` |
+//! | proposers: ballots, phase 1, elections | §2.2, §2.4, §3 | `proposer`, `contention` |
 //! | the leader: phase 2, gaps, heartbeats | §3 | `leader` |
 //! | linearizable reads, leases | Live §5.2 | `read`, [`lease`] |
 //! | leadership transfer | | `transfer` |
@@ -82,6 +82,7 @@ pub mod bugs;
 mod catalogue;
 pub mod config;
 pub mod configuration;
+mod contention;
 mod hunt;
 pub mod invariants;
 mod leader;
@@ -105,6 +106,7 @@ mod view;
 
 pub use catalogue::descriptor;
 pub use config::Config;
+use contention::Contention;
 use leader::Leader;
 use ledger::SlotLog;
 use members::Configuration;
@@ -135,6 +137,7 @@ pub struct Paxos<S: Spec> {
     timeout: Span,
     /// Number of failed attempts to lead since the last success.
     failures: u32,
+    contention: Contention,
 }
 
 /// The role of a node besides accepting and learning, with the state that only this role needs.
@@ -180,6 +183,7 @@ impl<S: Spec> Node for Paxos<S> {
             role: Role::Faulty,
             timeout: Span::ZERO,
             failures: 0,
+            contention: Contention::default(),
         };
         let first_boot = disk.first_boot;
         match Persistent::recover(disk, config.rules) {

@@ -78,7 +78,7 @@ impl<S: Spec> Paxos<S> {
         if self.window().any(|configuration| configuration.count_in(&heard) < configuration.quorums().phase2()) {
             self.follow(Following::default(), ctx);
         } else {
-            ctx.set_timer(Timer::Election, self.config.election_timeout.1);
+            ctx.set_timer(Timer::Election, self.contention.lengthen(self.config.election_timeout.1));
         }
     }
 
@@ -166,6 +166,9 @@ impl<S: Spec> Paxos<S> {
         let rules = self.config.rules;
         if let Role::Leader(_) = self.role {
             return self.on_late_promise(from, promised, votes, dropped, ctx);
+        }
+        if !matches!(&self.role, Role::Candidate(Candidacy::Prepare(phase)) if phase.ballot == promised) {
+            self.on_contention(promised, ctx);
         }
         let Role::Candidate(Candidacy::Prepare(phase)) = &mut self.role else { return };
         if !rules.counts_promise(promised, phase.ballot) || !phase.promises.insert(from) {
@@ -272,8 +275,18 @@ impl<S: Spec> Paxos<S> {
     /// after failures (§2.4: something must be random or timed, or proposers duel for ever).
     pub(super) fn await_election(&mut self, ctx: &mut Ctx<'_, Self>) {
         let drawn = ctx.rng().span(self.config.election_timeout);
-        self.timeout = drawn.times(1 << self.failures.min(DOUBLINGS));
+        self.timeout = drawn.times(1 << self.failures.min(DOUBLINGS).max(self.contention.doublings()));
         ctx.set_timer(Timer::Election, self.timeout);
+    }
+
+    /// Notes a ballot that replaces another, or whose promise comes too late.
+    pub(super) fn on_contention(&mut self, ballot: Ballot, ctx: &mut Ctx<'_, Self>) {
+        if ctx.can_have_backlog() {
+            self.contention.add(ballot);
+        }
+        if self.contention.doublings() > 0 {
+            self.await_election(ctx);
+        }
     }
 
     /// Returns whether this node leads, or has heard of a leader within the shortest election

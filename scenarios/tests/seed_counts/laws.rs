@@ -117,6 +117,7 @@ crash = { node = "n3", at = "300ms", for = "2700ms" }
 "#;
 
 #[test]
+#[ignore = "nightly"]
 fn more_faults_never_improve_a_waiting_figure() {
     for case in 0..6 {
         let mut draw = Draw::new(case);

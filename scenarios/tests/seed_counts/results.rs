@@ -89,6 +89,7 @@ fn set_aside(scenario: &str, invariants: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_run_continues_past_each_disabled_property() {
     let safety = set_aside("paxos-acks-before-sync", "stability");
     assert!(safety.len() > 1 && safety.iter().any(|name| name.starts_with("linearizability/")), "{safety:?}");

@@ -142,10 +142,12 @@ impl Collapse {
         &self.samples[self.samples.len().saturating_sub(WINDOW + 1)..]
     }
 
-    /// Returns whether the longest queue is longer than at the start of the window.
+    /// Returns whether the longest queue is longer than at the start of the window. That of a
+    /// narrow link may grow only because a new leader has begun to use it.
     fn is_growing(&self) -> bool {
-        let backlog = |sample: Option<&Sample>| sample?.bottleneck.map(|queue| queue.backlog);
-        backlog(self.window().last()) > backlog(self.window().first())
+        let [first, last] = [self.window().first(), self.window().last()].map(|sample| sample?.bottleneck);
+        let last = last.filter(|queue| !matches!(queue.resource, Resource::Link(..)));
+        last.map(|queue| queue.backlog) > first.map(|queue| queue.backlog)
     }
 
     /// Returns the throughput before the trigger, if the cluster then kept up, and the present one.
@@ -166,6 +168,11 @@ impl Collapse {
     /// Returns whether a cluster that had kept up is overloaded at the end of its faults.
     pub(super) fn may_begin(&self, cluster: &Cluster<'_>) -> bool {
         self.throughputs(cluster).is_some() && self.samples.last().is_some_and(|last| last.bottleneck.is_some())
+    }
+
+    /// Returns whether the load itself exceeds the capacity, as far as the samples show.
+    pub(super) fn is_beyond_capacity(&self, cluster: &Cluster<'_>) -> bool {
+        self.is_saturated() && self.throughputs(cluster).is_none()
     }
 
     pub(super) fn is_saturated(&self) -> bool {

@@ -94,6 +94,7 @@ impl Fake {
                 consensus: ConsensusChecks::ALL,
                 declares_log: false,
                 limits_membership_changes: false,
+                blocking_reads: false,
                 several_logs: false,
                 converges: true,
                 syncs_at_boot: false,
@@ -288,6 +289,9 @@ impl State for Fake {
     }
     fn has_measured_requests(&self) -> bool {
         false
+    }
+    fn unserved_clients(&self) -> Vec<ClientId> {
+        Vec::new()
     }
     fn set_checking(&self, _: bool) {}
 }

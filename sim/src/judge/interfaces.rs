@@ -40,6 +40,7 @@ pub(crate) struct Traits {
     pub(crate) consensus: ConsensusChecks,
     pub(crate) declares_log: bool,
     pub(crate) limits_membership_changes: bool,
+    pub(crate) blocking_reads: bool,
     pub(crate) several_logs: bool,
     pub(crate) converges: bool,
     pub(crate) syncs_at_boot: bool,
@@ -148,6 +149,8 @@ pub(crate) trait State {
     fn requested_members(&self) -> Option<&[NodeId]>;
     /// Returns whether a request from within the duration is queued or in flight.
     fn has_measured_requests(&self) -> bool;
+    /// Returns the clients that have had no success since such a request has failed.
+    fn unserved_clients(&self) -> Vec<ClientId>;
     /// Tells a watchdog whether a check is running that has a budget of its own.
     fn set_checking(&self, is_checking: bool);
 }

@@ -140,6 +140,20 @@ impl Plan {
         self.network.delay.typical().times(2) + self.disk.sync.typical()
     }
 
+    /// Returns the time in which a node sends this many copies of a value, with the lasting limits.
+    #[doc(hidden)]
+    pub fn replication_time(&self, copies: usize) -> Span {
+        let size = self.clients.value_size.unwrap_or(0);
+        let at_rate = |bytes: u64, rate: u64| Span::nanos(bytes.saturating_mul(1_000_000_000) / rate.max(1));
+        let of_faults = self.faults.iter().filter(|fault| fault.permanent).map(|fault| match fault.kind.name {
+            "narrow-link" => at_rate(size, fault.args.count("rate")),
+            "slow-processor" => Span::nanos(fault.args.span("kilobyte").as_nanos().saturating_mul(size) / 1_000),
+            _ => Span::ZERO,
+        });
+        let of_interface = self.network.bandwidth.map(|rate| at_rate(size * copies as u64, rate));
+        of_faults.chain(of_interface).max().unwrap_or_default()
+    }
+
     /// Returns the longest delay that the environment adds to a link or a disk.
     pub(crate) fn longest_distance(&self) -> Span {
         let distances = self.faults.iter().filter(|fault| is_distance(fault));

@@ -191,6 +191,14 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self
     }
 
+    /// Declares that a healthy cluster may keep a read waiting, for example until a job has ended.
+    /// Unanswered reads then count as downtime only during a fault.
+    #[must_use]
+    pub fn blocking_reads(mut self) -> Self {
+        self.recipe.hooks.blocking_reads = true;
+        self
+    }
+
     /// Declares that the protocol need not recover from a membership change where its fault model
     /// omits the command `reconfigure`.
     #[doc(hidden)]

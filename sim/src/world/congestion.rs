@@ -50,6 +50,7 @@ impl Core<'_> {
 
     fn move_bytes(&mut self) {
         self.network.has_new_transfer = false;
+        self.measure_traffic(self.now);
         let (finished, next) = self.network.move_bytes(self.now);
         for transfer in finished {
             for handle in transfer.arrivals.into_iter().flatten() {
@@ -139,7 +140,7 @@ impl Core<'_> {
         Some(Bottleneck::new(resource, backlog, &amounts))
     }
 
-    /// Returns the kind and the sender of each message in a queue, with its size if that matters.
+    /// Returns the kind and the sender of each message in a queue, with its size or its time.
     fn contents(&self, resource: Resource) -> Vec<(&'static str, Endpoint, u64)> {
         let events = match resource {
             Resource::Interface(side) => {
@@ -160,8 +161,22 @@ impl Core<'_> {
                 Event::Request { .. } => REQUEST.kind,
                 _ => ANSWER.kind,
             };
-            Some((kind, self.route_of(event)?.from, 1))
+            let amount = match resource {
+                Resource::Processor(node) => self.machines[node.index()].time_to_read(self.size_of(event)).as_nanos(),
+                _ => self.size_of(event),
+            };
+            Some((kind, self.route_of(event)?.from, amount))
         };
         events.iter().filter_map(describe).collect()
+    }
+
+    /// Returns the bytes that an event carries.
+    fn size_of(&self, event: &Event) -> u64 {
+        match *event {
+            Event::Message { msg, .. } => self.sizes.of_data(self.nodes().message(msg).body),
+            Event::Request { op, .. } => self.sizes.of_text(self.operations.get(op as usize).op),
+            Event::Answer { answer: Ok(result), .. } => self.sizes.of_text(self.operations.result(result)),
+            _ => 0,
+        }
     }
 }

@@ -292,6 +292,7 @@ fn remedied(plan: &Plan, injected: &[InjectedFault], remedies: &[Remedy]) -> Pla
                     *delay = Delay::Fixed(limit);
                 }
             }
+            Remedy::UnpadValues => plan.clients.value_size = None,
             Remedy::LimitBaseLoss => plan.network.loss = MILD_LOSS,
         }
     }

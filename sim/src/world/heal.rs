@@ -71,7 +71,7 @@ impl Core<'_> {
 
     /// Postpones the heal if it would shorten a measurement. Returns whether it has.
     fn postpone_heal(&mut self) -> bool {
-        let is_retrying = self.waits.has_unserved_clients() && self.cluster().has_load();
+        let is_retrying = self.waits.unserved_clients().next().is_some() && self.cluster().has_load();
         let is_measuring = self.waits.has_pending_requests() || self.waits.failovers.is_open() || is_retrying;
         // A constant limit has no end to wait for, so only the requests that it delays keep it.
         let until = |(_, fault, action): (usize, &InjectedFault, &Action)| match fault.lasting {

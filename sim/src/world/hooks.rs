@@ -44,6 +44,7 @@ pub(crate) struct Hooks {
     /// Replaces the checks of the node type.
     pub(crate) consensus: Option<ConsensusChecks>,
     pub(crate) limits_membership_changes: bool,
+    pub(crate) blocking_reads: bool,
     pub(crate) targets: Vec<(&'static str, Box<TargetFilter>)>,
     pub(crate) upgrades: Vec<Box<EditConfig>>,
     pub(crate) tolerates: fn(Excess) -> bool,
@@ -65,6 +66,7 @@ impl Hooks {
             is_built_in: false,
             consensus: None,
             limits_membership_changes: false,
+            blocking_reads: false,
             targets: Vec::new(),
             upgrades: Vec::new(),
             tolerates: |_| false,

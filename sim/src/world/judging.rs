@@ -71,6 +71,10 @@ impl State for Core<'_> {
         self.waits.has_pending_requests()
     }
 
+    fn unserved_clients(&self) -> Vec<ClientId> {
+        self.waits.unserved_clients().collect()
+    }
+
     fn set_checking(&self, is_checking: bool) {
         if is_checking { self.report_checking() } else { self.report_running() }
     }

@@ -142,6 +142,7 @@ impl Core<'_> {
     pub(super) fn measure_stop(&mut self, node: NodeId) {
         self.measure_keys(node);
         self.measure_served(node);
+        self.end_work(node, self.now);
         if let Some(member) = self.meter.as_mut().and_then(|meter| meter.members.get_mut(node.index())) {
             member.applied_at_stop = self.machines[node.index()].observation.applied;
         }
@@ -196,7 +197,11 @@ impl Core<'_> {
         if self.meter.is_none() {
             return;
         }
-        self.running_nodes().into_iter().for_each(|node| self.measure_served(node));
+        self.measure_traffic(end);
+        for node in self.running_nodes() {
+            self.measure_served(node);
+            self.end_work(node, Instant::MAX);
+        }
         if self.nodes.is_some() {
             self.mark_removed_nodes();
         }

@@ -73,6 +73,7 @@ fn lanes_have_the_declared_node_kinds() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_outline_of_a_run_has_the_summary_of_its_recording() {
     let page = folder("outline").join("run.html");
     for (name, expected) in [

@@ -181,6 +181,9 @@ impl Ending {
             return false;
         }
         if let Phase::Recovering { since, has_load } = self.phase {
+            if has_load && !checks.collapse.is_beyond_capacity(cluster) {
+                owe_measured_waits(cluster, checks.recovery());
+            }
             if self.await_owed_waits(cluster, checks.recovery(), output, since) {
                 return true;
             }
@@ -204,7 +207,10 @@ impl Ending {
                 }
                 !had_load && !output.is_over() && self.start_probing(cluster, checks.recovery(), output, true)
             }
-            Phase::Probing { since } => self.await_owed_waits(cluster, checks.recovery(), output, since),
+            Phase::Probing { since } => {
+                owe_measured_waits(cluster, checks.recovery());
+                self.await_owed_waits(cluster, checks.recovery(), output, since)
+            }
             Phase::Planned | Phase::Recovering { .. } | Phase::Served(_) => false,
         };
         self.is_complete = !continues && !output.is_over();
@@ -290,6 +296,7 @@ impl Ending {
         have_stopped: bool,
     ) -> bool {
         recovery.demand_missing_successes(cluster);
+        owe_measured_waits(cluster, recovery);
         let Some(rule) = &mut recovery.rule else { return false };
         rule.owe_open_waits(true);
         if have_stopped {
@@ -347,6 +354,15 @@ impl Ending {
         if let Some(recovery) = &mut checks.recovery {
             recovery.finish();
         }
+    }
+}
+
+/// Makes the clients whose waits are measured ask again, although an overload has made them yield.
+fn owe_measured_waits(cluster: &Cluster<'_>, recovery: &mut Recovery) {
+    let is_measuring = cluster.plan.finishes_faults && cluster.plan.heals_at_end();
+    let is_in_time = cluster.now < recovery.scope.healed_at() + cluster.recovery_bound();
+    if let Some(rule) = recovery.rule.as_mut().filter(|_| is_measuring && is_in_time) {
+        cluster.state.unserved_clients().into_iter().for_each(|client| rule.owe_success(client, cluster.now));
     }
 }
 

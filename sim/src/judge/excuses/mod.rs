@@ -28,6 +28,7 @@
 //!   if it is a cut that the model excludes. Any explains final reads that differ.
 //! - So does a network that loses most round trips.
 //! - So does a network or a disk on which a typical round trip outlasts the protocol's timeout.
+//! - So do values that take longer than that timeout to replicate.
 //! - An effective permanent cut also explains the invariants of a recovered cluster if it leaves
 //!   the leader too few of the other nodes, such as chunk servers.
 
@@ -79,6 +80,8 @@ pub(crate) enum Remedy {
     LimitBaseDelay(Span),
     /// Limits the loss that the network has without faults to that of a healthy link.
     LimitBaseLoss,
+    /// Gives the values their own small size.
+    UnpadValues,
 }
 
 impl Remedy {
@@ -89,7 +92,8 @@ impl Remedy {
             Remedy::LimitBaseDrift(_)
             | Remedy::SynchronizeClocks
             | Remedy::LimitBaseDelay(_)
-            | Remedy::LimitBaseLoss => None,
+            | Remedy::LimitBaseLoss
+            | Remedy::UnpadValues => None,
         }
     }
 }
@@ -129,6 +133,7 @@ pub(crate) fn may_exceed_without_faults(cluster: &Cluster<'_>) -> bool {
         || cluster.traits.clock_bound.is_some_and(|bound| plan.clock.drift > bound)
         || cluster.model.is_some_and(|model| model.skew.is_some())
         || slowness_excuse(cluster).is_some()
+        || size_excuse(cluster).is_some()
         || plan.is_too_lossy_to_recover()
 }
 
@@ -209,7 +214,23 @@ fn degradation_excuse(cluster: &Cluster<'_>, scope: &Scope, violation: &Violatio
         }
         _ => None,
     };
-    excuse.or_else(|| slowness_excuse(cluster))
+    excuse.or_else(|| slowness_excuse(cluster)).or_else(|| size_excuse(cluster))
+}
+
+/// Blames the size of the values, if heartbeats must wait too long behind a single one.
+fn size_excuse(cluster: &Cluster<'_>) -> Option<Excuse> {
+    // Unless all nodes share one log, a value may have as few as three replicas.
+    let has_one_log = cluster.traits.declares_log && !cluster.traits.several_logs && cluster.kinds.is_empty();
+    let replicas = if has_one_log { cluster.plan.nodes } else { cluster.plan.nodes.min(3) };
+    let (time, timeout) = (cluster.plan.replication_time(replicas - 1), cluster.protocol_timeout());
+    (cluster.hosted.is_none() && time > timeout).then(|| Excuse {
+        why: format!(
+            "with `value-size` in [clients], one value takes {time} to replicate and outlasts the protocol's \
+             timeout of {timeout}, so no recovery bound applies"
+        ),
+        remedies: vec![Remedy::UnpadValues],
+        only_explains: false,
+    })
 }
 
 /// Blames the network and the disks of a protocol, if they are too slow even without faults.

@@ -19,6 +19,11 @@ impl Network {
         Some(self.interfaces.as_ref()?.traffic(node))
     }
 
+    /// Does the same, with the parts of unfinished messages that have moved until `now`.
+    pub(crate) fn carried(&self, node: NodeId, now: Instant) -> Option<Traffic> {
+        Some(self.interfaces.as_ref()?.carried(node, now))
+    }
+
     /// Returns whether a message must pass the interfaces before its latency begins.
     #[inline]
     pub(crate) fn queues_messages(&self) -> bool {

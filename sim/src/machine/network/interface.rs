@@ -200,6 +200,18 @@ impl Interfaces {
     pub(super) fn traffic(&self, node: NodeId) -> Traffic {
         self.traffic[node.index()]
     }
+
+    /// Does the same, and adds the parts of unfinished messages that have moved until `now`.
+    pub(super) fn carried(&self, node: NodeId, now: Instant) -> Traffic {
+        let (mut traffic, elapsed) = (self.traffic(node), u128::from(now.since(self.moved_until).as_nanos()));
+        for connection in self.active.values() {
+            let progress = connection.progress + connection.rest().min(elapsed * u128::from(connection.rate));
+            let bytes = (progress / NANOS_PER_SECOND) as u64;
+            traffic.sent += if connection.sides().any(|side| side == Side::Outgoing(node)) { bytes } else { 0 };
+            traffic.received += if connection.sides().any(|side| side == Side::Incoming(node)) { bytes } else { 0 };
+        }
+        traffic
+    }
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 //! In a closed loop, a stalled client sends nothing, so a long outage would spoil only a few
 //! requests (coordinated omission). It therefore counts as having kept its usual pace.
 
-use super::downtime::Evidence;
 use super::{ClientWait, MIN_STALL, Waits};
 use crate::base::id::ClientId;
 use crate::base::sort::CompactSort;
@@ -11,9 +10,6 @@ use crate::base::time::{Instant, Span};
 
 /// A wait is a stall if it is this many times as long as the median.
 const STALL_FACTOR: u64 = 5;
-
-/// A shorter timeout describes the clients, and so does not make a wait a stall.
-const USUAL_TIMEOUT: Span = Span::millis(500);
 
 /// The omitted requests of one stall have at most this many different waits.
 const MAX_STEPS: u64 = 256;
@@ -72,22 +68,7 @@ pub(super) struct Stall {
 impl Waits {
     /// Returns the length above which a wait is a stall.
     pub(super) fn stall_threshold(&self) -> Span {
-        self.threshold_among(self.ended.iter())
-    }
-
-    /// Returns when a stall is downtime. An outage of all keys can raise the `threshold` through its
-    /// own waits, so it need only outlast the timeout, and be a stall among the shorter waits.
-    pub(super) fn evidence(&self, threshold: Span) -> Evidence {
-        let timeout = self.settings.timeout.max(USUAL_TIMEOUT);
-        if threshold <= timeout {
-            return Evidence { all_keys: threshold, one_key: threshold };
-        }
-        let among_shorter = self.threshold_among(self.ended.iter().filter(|wait| wait.length <= timeout));
-        Evidence { all_keys: among_shorter.max(timeout), one_key: threshold }
-    }
-
-    fn threshold_among<'w>(&self, waits: impl Iterator<Item = &'w Wait>) -> Span {
-        let mut nanos = Vec::from_iter(waits.map(|wait| wait.length.as_nanos()));
+        let mut nanos = Vec::from_iter(self.ended.iter().map(|wait| wait.length.as_nanos()));
         let middle = nanos.len().saturating_sub(1) / 2;
         let median = if nanos.is_empty() { 0 } else { *nanos.select_nth_unstable(middle).1 };
         (Span::nanos(median).times(STALL_FACTOR) + self.settings.travel).max(MIN_STALL)

@@ -18,6 +18,9 @@ use crate::base::time::{Instant, Span};
 /// An operation waits for about this many messages or syncs in a row.
 const STEPS: u64 = 4;
 
+/// A shorter timeout describes the clients, and so does not make a wait a stall.
+const USUAL_TIMEOUT: Span = Span::millis(500);
+
 /// The keys that a cluster cannot serve.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Unavailable {
@@ -52,13 +55,6 @@ struct Patience {
     timeout: Span,
     /// The wait that slow links and disks explain. It is latency.
     explained: Span,
-}
-
-/// How long a stall must last to count as downtime.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Evidence {
-    pub(super) all_keys: Span,
-    pub(super) one_key: Span,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -280,11 +276,13 @@ impl Downtime {
         self.end_stalls(end);
     }
 
-    /// Returns the downtime within an interval, weighted by the share of these `keys`.
-    pub(super) fn total(&self, interval: Range<Instant>, keys: usize, evidence: Evidence) -> Span {
+    /// Returns the downtime within an interval, weighted by the share of these `keys`. A stall
+    /// counts if its evidence exceeds the `threshold`, or the timeout if it affects all keys.
+    pub(super) fn total(&self, interval: Range<Instant>, keys: usize, threshold: Span) -> Span {
         let mut changes = Vec::new();
+        let timeout = self.patience.timeout.max(USUAL_TIMEOUT);
         let counts = |period: &&Period| {
-            let needed = if let Extent::All = period.extent { evidence.all_keys } else { evidence.one_key };
+            let needed = if let Extent::All = period.extent { threshold.min(timeout) } else { threshold };
             period.evidence.is_none_or(|time| time > needed)
         };
         for period in self.periods.iter().filter(counts) {
@@ -345,8 +343,7 @@ mod tests {
         }
         downtime.close(now);
         downtime.finish(now);
-        let evidence = Evidence { all_keys: MIN_STALL, one_key: MIN_STALL };
-        downtime.total(Instant::ZERO..now, 4, evidence).as_nanos() / Span::millis(100).as_nanos()
+        downtime.total(Instant::ZERO..now, 4, MIN_STALL).as_nanos() / Span::millis(100).as_nanos()
     }
 
     #[test]

@@ -227,6 +227,10 @@ impl Waits {
         }
     }
 
+    pub(crate) fn is_reading(&self, client: ClientId) -> bool {
+        self.clients[client.index()].current.is_some_and(|request| request.class == Affected::Reads)
+    }
+
     /// An attempt at a client's present request has reached a running node.
     #[inline]
     pub(crate) fn deliver(&mut self, client: ClientId, node: NodeId, is_retry: bool, now: Instant) {
@@ -334,8 +338,8 @@ impl Waits {
         self.fastest.is_some() && self.counts.classes.iter().all(|class| class.invoked == 0 || class.succeeded > 0)
     }
 
-    /// Returns whether one has failed, and its client has had no success since.
-    pub(crate) fn has_unserved_clients(&self) -> bool {
-        self.clients.iter().any(|client| !client.earlier.is_empty())
+    /// Returns the clients that have had no success since one has failed.
+    pub(crate) fn unserved_clients(&self) -> impl Iterator<Item = ClientId> {
+        (0..self.clients.len()).filter(|&index| !self.clients[index].earlier.is_empty()).map(ClientId::at)
     }
 }

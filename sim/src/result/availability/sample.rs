@@ -96,7 +96,7 @@ impl Waits {
             dropped: self.counts.dropped,
             queued: self.counts.queued,
             throughput: self.clients.iter().map(|client| client.throughput).sum(),
-            downtime: self.downtime.total(self.interval(), self.settings.keys, self.evidence(threshold)),
+            downtime: self.downtime.total(self.interval(), self.settings.keys, threshold),
             time_under_load: load.end.since(load.start),
             waits,
             outage,

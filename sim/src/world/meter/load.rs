@@ -1,5 +1,7 @@
 //! The figures of load: bytes, served requests, utilizations, and the duration of a rebalancing.
 
+use std::ops::Range;
+
 use crate::base::id::{Endpoint, NodeId};
 use crate::base::time::{Instant, Span};
 use crate::machine::network::Traffic;
@@ -15,8 +17,10 @@ pub(in crate::world) struct Load {
     served: Vec<Option<u64>>,
     /// The time for which the processor of each node has been busy.
     busy: Vec<Span>,
-    /// The bytes of each node when the start-up ended.
-    traffic_at_start: Option<Vec<Traffic>>,
+    /// The latest event of each processor, which `busy` does not include yet.
+    work: Vec<Option<Range<Instant>>>,
+    /// The bytes of each node when the time under load began, and when it ended.
+    traffic: [Option<Vec<Traffic>>; 2],
     /// Whether each node has data to move. Empty unless `rebalance` is requested.
     is_moving: Vec<bool>,
     /// When a membership change took a step, or a node had moved its last data.
@@ -28,7 +32,7 @@ impl Core<'_> {
     pub(in crate::world) fn start_measuring_load(&mut self) {
         let Some(meter) = &mut self.meter else { return };
         (meter.load.responses, meter.load.served) = (vec![0; self.plan.nodes], vec![None; self.plan.nodes]);
-        meter.load.busy = vec![Span::ZERO; self.plan.nodes];
+        (meter.load.busy, meter.load.work) = (vec![Span::ZERO; self.plan.nodes], vec![None; self.plan.nodes]);
         if self.plan.requests(&["bytes-sent", "bytes-received", "bytes/op", "link-busy"]) {
             self.network.count_bytes();
         }
@@ -54,20 +58,37 @@ impl Core<'_> {
     }
 
     pub(in crate::world) fn measure_work(&mut self, node: NodeId, time: Span) {
-        let Some(busy) = self.meter.as_mut().and_then(|meter| meter.load.busy.get_mut(node.index())) else { return };
-        self.waits.limit_startup(self.now);
-        let interval = self.waits.load_interval();
-        if !self.waits.is_starting() && interval.contains(&self.now) {
-            *busy = *busy + time.min(interval.end.since(self.now));
+        self.end_work(node, Instant::MAX);
+        if let Some(work) = self.meter.as_mut().and_then(|meter| meter.load.work.get_mut(node.index())) {
+            *work = Some(self.now..self.now + time);
         }
     }
 
-    /// Must follow each event that may end the start-up.
-    #[inline]
-    pub(in crate::world) fn measure_start(&mut self) {
-        if let Some(meter) = self.meter.as_mut().filter(|meter| meter.load.traffic_at_start.is_none()) {
-            let traffic = NodeId::all(self.plan.nodes).filter_map(|node| self.network.traffic(node));
-            meter.load.traffic_at_start = Some(traffic.collect());
+    /// Counts the part of a processor's latest event that is under load, and precedes `until`.
+    pub(super) fn end_work(&mut self, node: NodeId, until: Instant) {
+        let Some(meter) = &mut self.meter else { return };
+        let Some(work) = meter.load.work.get_mut(node.index()).and_then(Option::take) else { return };
+        self.waits.limit_startup(self.now);
+        if !self.waits.is_starting() {
+            let (interval, busy) = (self.waits.load_interval(), &mut meter.load.busy[node.index()]);
+            *busy = *busy + work.end.min(until).min(interval.end).since(work.start.max(interval.start));
+        }
+    }
+
+    /// Reads the interfaces as of each end of the time under load, if that is not after `now`. Must
+    /// precede each movement of bytes.
+    pub(in crate::world) fn measure_traffic(&mut self, now: Instant) {
+        let Some(meter) = &mut self.meter else { return };
+        self.waits.limit_startup(now);
+        if self.waits.is_starting() {
+            return;
+        }
+        let interval = self.waits.load_interval();
+        for (at, traffic) in [interval.start, interval.end].into_iter().zip(&mut meter.load.traffic) {
+            if at <= now && traffic.is_none() {
+                *traffic =
+                    Some(NodeId::all(self.plan.nodes).filter_map(|node| self.network.carried(node, at)).collect());
+            }
         }
     }
 
@@ -96,7 +117,7 @@ impl Core<'_> {
             let served =
                 if is_declared { load.served[node.index()].unwrap_or(0) } else { load.responses[node.index()] };
             let traffic = self.network.traffic(node);
-            self.add_utilization(node, load, traffic, figures);
+            self.add_utilization(node, load, figures);
             let bytes = traffic.into_iter().flat_map(|it| [("bytes-sent", it.sent), ("bytes-received", it.received)]);
             // The responses of hosted nodes pass through the machines of their clients.
             for (name, count) in bytes.chain(self.hosted.is_none().then_some(("served", served))) {
@@ -106,13 +127,14 @@ impl Core<'_> {
     }
 
     /// Adds the shares of the time under load in which a node's processor and interface were busy.
-    fn add_utilization(&self, node: NodeId, load: &Load, traffic: Option<Traffic>, figures: &mut Figures) {
+    fn add_utilization(&self, node: NodeId, load: &Load, figures: &mut Figures) {
         const MILLION: u64 = 1_000_000;
         let (interval, busy) = (self.waits.load_interval(), load.busy[node.index()]);
         let time = interval.end.since(interval.start).as_nanos();
-        let before = load.traffic_at_start.as_ref().and_then(|all| all.get(node.index()).copied()).unwrap_or_default();
-        let bytes =
-            traffic.map(|it| it.sent.saturating_sub(before.sent).max(it.received.saturating_sub(before.received)));
+        let [before, after] = load.traffic.each_ref().map(|all| all.as_ref()?.get(node.index()).copied());
+        let bytes = before.zip(after).map(|(before, after)| {
+            after.sent.saturating_sub(before.sent).max(after.received.saturating_sub(before.received))
+        });
         let link = bytes.zip(self.plan.network.bandwidth).and_then(|(bytes, rate)| ratio(bytes, rate, 1_000 * MILLION));
         for (name, busy) in [("cpu-busy", (busy > Span::ZERO).then(|| busy.as_nanos())), ("link-busy", link)] {
             if let Some(share) = busy.and_then(|busy| ratio(busy, time, MILLION)) {

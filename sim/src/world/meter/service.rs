@@ -47,7 +47,9 @@ impl Core<'_> {
     pub(in crate::world) fn measure_request(&mut self, id: RequestId, node: NodeId) {
         // A hosted node may get its request on the machine of a client, which has no such link.
         let can_respond = || self.hosted.is_some() || self.network.is_passable(Route::answer(node, id.op.client));
-        if self.is_awaited(id) && can_respond() {
+        let is_healthy = || self.injector.in_force().all(|(_, fault, action)| fault.is_constant(action));
+        let may_block = || self.traits.blocking_reads && self.waits.is_reading(id.op.client) && is_healthy();
+        if self.is_awaited(id) && can_respond() && !may_block() {
             self.waits.deliver(id.op.client, node, id.attempt > 1, self.now);
         }
     }

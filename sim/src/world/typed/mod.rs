@@ -158,6 +158,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
             consensus: self.hooks.consensus.unwrap_or(N::CONSENSUS_CHECKS),
             declares_log: N::LOG.is_some(),
             limits_membership_changes: self.hooks.limits_membership_changes,
+            blocking_reads: self.hooks.blocking_reads,
             several_logs: N::has_several_logs(self.config),
             syncs_at_boot: self.hooks.syncs_at_boot,
             connected_clients: self.hooks.connected_clients,

@@ -43,6 +43,7 @@ pub fn descriptor() -> ProtocolType {
     let tolerates = "the same faults as `files`, except permanent partitions";
     let protocol = Protocol::<MapReduce>::new("mapreduce", doc, config)
         .built_in()
+        .blocking_reads()
         .params(PARAMS)
         .check(errors)
         .messages(MESSAGES)

@@ -63,7 +63,11 @@ pub(crate) fn apply(case: &Raw, has_default_fault_model: bool, plan: &mut Plan) 
 pub(crate) fn apply_to_environment(case: &Raw, model: Option<&FaultModel>, plan: &mut Plan) {
     let may_exceed = plan.is_too_lossy_to_recover()
         || model.is_some_and(|model| plan.typical_round_trip() > model.patience || model.skew.is_some());
-    if may_exceed && case.get("recorded").is_some_and(predates_rules) {
+    // The size of the values excused nothing in any release, including those with the rules.
+    let has_large_values = model.is_some_and(|model| plan.replication_time(plan.nodes - 1) > model.patience);
+    let signature = case.get("recorded").and_then(|recorded| recorded.get("signature")).map(|raw| &raw.kind);
+    let is_of_liveness = matches!(signature, Some(RawKind::Text(text)) if text.starts_with("liveness/"));
+    if (may_exceed && case.get("recorded").is_some_and(predates_rules)) || (has_large_values && is_of_liveness) {
         plan.check.beyond_assumptions.get_or_insert(true);
     }
 }

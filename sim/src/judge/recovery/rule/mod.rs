@@ -65,6 +65,8 @@ struct Entry {
     is_owed: bool,
     /// Whether a request has failed in the open wait.
     has_failed: bool,
+    /// Whether the client has yielded to others since its last success.
+    has_yielded: bool,
     /// The operations of the other class that were sent for this wait since its last request.
     detours: u8,
 }
@@ -95,7 +97,16 @@ impl Rule {
                 waiter.request(now);
             }
             let (skipped, asked_until) = (Span::ZERO, Instant::MAX);
-            Entry { party, waiter, skipped, asked_until, is_owed: false, has_failed: false, detours: 0 }
+            Entry {
+                party,
+                waiter,
+                skipped,
+                asked_until,
+                is_owed: false,
+                has_failed: false,
+                has_yielded: false,
+                detours: 0,
+            }
         };
         let classes = [false, true].map(|is_read| Party::Class { is_read });
         let parties = classes.into_iter().chain((0..clients).map(|index| Party::Client(ClientId::at(index))));
@@ -179,7 +190,8 @@ impl Rule {
         self.update(client, |entry| {
             is_late |= now.since(entry.waiter.since().unwrap_or(now)) + entry.skipped > bound;
             entry.waiter.succeed(now);
-            (entry.skipped, entry.is_owed, entry.has_failed) = (Span::ZERO, false, false);
+            (entry.skipped, entry.is_owed) = (Span::ZERO, false);
+            (entry.has_failed, entry.has_yielded) = (false, false);
         });
         self.is_unobserved |= is_late;
     }
@@ -189,7 +201,19 @@ impl Rule {
     pub(in crate::judge) fn throttle(&mut self, client: ClientId, now: Instant) {
         let entry = self.entry(Party::Client(client));
         entry.waiter.restart(now);
-        (entry.skipped, entry.is_owed) = (Span::ZERO, false);
+        (entry.skipped, entry.is_owed, entry.has_yielded) = (Span::ZERO, false, true);
+    }
+
+    /// Lets the run continue until a client that has yielded succeeds.
+    pub(in crate::judge) fn owe_success(&mut self, client: ClientId, now: Instant) {
+        let is_exempt = self.reads[client.index()].is_none();
+        let entry = self.entry(Party::Client(client));
+        if std::mem::take(&mut entry.has_yielded) && !is_exempt {
+            if entry.waiter.since().is_none() {
+                entry.waiter.begin(now);
+            }
+            entry.is_owed = true;
+        }
     }
 
     /// Gives a node or the change a new bound, because it has made progress.

@@ -7,7 +7,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::{Mode, WorkloadType, shipped_workloads};
 
 use super::sample::{log_uniform, multiple, percent, weighted};
-use super::setup::{choose, value};
+use super::values::{choose, value};
 use crate::scenario::Scenario;
 
 /// The most keys that a sampled workload has.

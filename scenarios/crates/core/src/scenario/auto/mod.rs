@@ -23,6 +23,7 @@ pub mod sample;
 mod schedule;
 mod sequences;
 mod setup;
+mod values;
 
 use std::sync::{Arc, OnceLock};
 
