@@ -138,7 +138,7 @@ class PipelineTest(unittest.TestCase):
     def test_the_real_steps_run_when_they_must(self) -> None:
         names = {step.name for step in STEPS}
         of_any_file = BUILDS | {"tests", "lint-scripts", "script-tests", "book"}
-        of_tests = of_any_file | {"acceptance", "nightly", "samples", "lint"}
+        of_tests = of_any_file | {"acceptance", "programs", "nightly", "samples", "lint"}
         of_hosts = {"patched-cpuid", "old-kernel", "podman", "portability"}
         of_programs = of_hosts | {"servers", "all-servers", "harnesses", "shop", "packages", "schemas", "template"}
         for changed, expected in {

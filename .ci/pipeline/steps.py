@@ -53,7 +53,7 @@ SECOND_TIER = "cargo test --release --workspace --test 'acceptance*' --no-fail-f
 POSTGRESQL = "ls /usr/lib/postgresql/*/bin/initdb /usr/bin/curl >&2 || .ci/install postgresql curl"
 SERVER_VERSIONS = ("etcd --version", "redis-server --version", "node --version", "dpkg-query -W python3 python3-redis")
 IMAGE_TOOLS = ("mmdebstrap --version", "umoci --version", "go version")
-RELEASE_TESTS = ("acceptance", "debug-digests", "nightly", "samples", "verdicts")
+RELEASE_TESTS = ("acceptance", "programs", "debug-digests", "nightly", "samples", "verdicts")
 
 STEPS = [
     Step("release", f"cargo {RELEASE}; install -D target/release/shaketable {BINARY}"),
@@ -68,14 +68,23 @@ STEPS = [
         inputs=everything_except(*TESTS, own="template"),
         as_user=True,
     ),
-    # This omits the tests that are marked as nightly.
+    # The next two omit the tests that are marked as nightly.
     Step(
         "acceptance",
-        f"{POSTGRESQL}; {SECOND_TIER}",
+        f"{POSTGRESQL}; {SECOND_TIER} -- --skip programs::",
         needs=("release",),
         after=("tier-2-build",),
         inputs=everything_except(),
         has_timeouts=True,
+    ),
+    Step(
+        "programs",
+        f"{POSTGRESQL}; {SECOND_TIER} -- programs::",
+        needs=("release",),
+        after=("acceptance",),
+        inputs=everything_except(),
+        has_timeouts=True,
+        is_nightly=True,
     ),
     # The second tier compares the release binary with the same file.
     Step(
@@ -85,6 +94,7 @@ STEPS = [
         needs=("test-build",),
         after=("tier-2-build",),
         inputs=everything_except(*MANUAL),
+        is_nightly=True,
     ),
     # In the build directory of the tests, it would make them wait for its lock.
     Step(
@@ -97,7 +107,7 @@ STEPS = [
         "nightly",
         f"{POSTGRESQL}; {SECOND_TIER} -- --ignored --skip _sampled",
         needs=("release",),
-        after=("acceptance",),
+        after=("acceptance", "programs"),
         inputs=everything_except(),
         has_timeouts=True,
         is_nightly=True,
@@ -137,7 +147,7 @@ STEPS = [
         is_nightly=True,
     ),
     Step("lint-scripts", ".ci/lint-scripts", inputs=EVERYTHING),
-    Step("api", ".ci/api", inputs=everything_except(*NOT_SIMULATOR, own="api")),
+    Step("api", ".ci/api", inputs=everything_except(*NOT_SIMULATOR, own="api"), is_nightly=True),
     Step(
         "api-published",
         ".ci/api --published",
@@ -186,6 +196,7 @@ STEPS = [
         needs=("release",),
         inputs=everything_except(*NOT_CODE, own="harnesses"),
         tools=IMAGE_TOOLS,
+        is_nightly=True,
     ),
     Step(
         "shop",
